@@ -4,6 +4,8 @@
 processes. Unlike the time on the clock, that hardly depends on what else the host is doing.
 
 A new test needs no entry. The file is renewed once for each release, and `bash .ci/long durations` then checks it.
+Measure as the gate runs: with a distribution's Python, and without PYTHONDONTWRITEBYTECODE, which makes each child
+process compile vsync again.
 """
 
 from __future__ import annotations

@@ -1,13 +1,18 @@
-"""A pytest plugin that divides the suite into three tiers.
+"""A pytest plugin that divides the suite into three tiers. The first two are the gate, `.ci/run`.
 
-- *main*, which plain `pytest` runs: the tests with the marker `main`, such as the three large models; and of those that
-  need only Python, each Hypothesis property and each example that is quick or has not been measured yet.
-- *rest*, for `pytest --rest`: all others of the gate, `.ci/run`. Among them are the tests with the marker `record`,
-  which fail after any edit of a protocol until `.ci/renew` has run.
-- *long*, for `pytest --long`: the tests with the marker `long`. It is for sweeps, of which the gate keeps a case.
+- *main*, which plain `pytest` runs: the tests with the marker `main`, which are the state machines of the protocols and
+  of the system, and one test for each use; and the quick tests of the core.
+- *rest*, for `pytest --rest`: all others of the gate. Among them are the tests with the marker `record`, which fail
+  after any edit of a protocol until `.ci/renew` has run.
+- *long*, for `pytest --long`: the tests with the marker `long`. It is for sweeps and slow variants, of which the gate
+  keeps a case.
 
-A tier that exceeds its budget gives a warning to whoever runs it. An error would push out the searches, for which the
-project exists.
+A test is *quick* if it needs only Python, and is a Hypothesis property, takes little time or has not been measured yet.
+
+The tier main and the gate each have a budget. Whoever exceeds one gets a warning, and `.ci/long durations` fails.
+
+`pytest -m versions` is what `.ci/long` repeats with other versions of Python and of the dependencies. This plugin gives
+that marker to the tier main, to all quick tests, and to the tests of `vsync.tla`.
 
 Nothing is left out of a run that makes a choice of its own: with a path, `-m`, `-k` or `--last-failed`.
 """
@@ -17,6 +22,7 @@ from __future__ import annotations
 import warnings
 from collections import Counter
 from itertools import islice
+from typing import NamedTuple
 
 import pytest
 from hypothesis import is_hypothesis_test
@@ -28,44 +34,75 @@ NEEDS = frozenset({"java", "go", "browser", "pyodide", "sockets"})
 
 PROTOCOLS = "tests/models/protocols/"
 
+CORE = ("tests/cases/protocols/", "tests/cases/site/", "tests/properties/")
+"""The folders whose quick tests are in the tier main."""
+
+TLA = ("tests/cases/tla/", "tests/properties/tla/")
+"""The tests of `vsync.tla`, which depends on the versions of Hypothesis and JPype."""
+
 QUICK_SECONDS = 0.15
 SLOW_SECONDS = 15
 CASE_SECONDS_MAX = 60
-BUDGET_SECONDS = {"main": 430, "rest": 2400}
-"""Processor time, by the stored durations."""
 
-COLLECTED = pytest.StashKey[list[tuple[str, str, float | None]]]()
-"""The record's name, the tier and the stored seconds of each test of the suite, if all of it was collected."""
+
+class Budget(NamedTuple):
+    """The processor time that some tiers may take together, by the stored durations."""
+
+    title: str
+    tiers: tuple[str, ...]
+    seconds: int
+
+
+BUDGETS = {"main": Budget("The tier main", ("main",), 200), "rest": Budget("The gate", ("main", "rest"), 2200)}
+"""The budget that a run of each tier warns of."""
+
+Suite = list[tuple[str, str, float | None]]
+"""The record's name, the tier and the stored seconds of each test."""
+
+COLLECTED = pytest.StashKey[Suite]()
+"""The suite, if all of it was collected."""
 
 _LEFT_OUT = pytest.StashKey[int]()
 
 
 def tier(item: pytest.Item, seconds: float | None) -> str:
     """Return the tier of a test with this stored duration."""
-    markers = {marker.name for marker in item.iter_markers()}
-    if "long" in markers:
+    if item.get_closest_marker("long"):
         return "long"
-    if "main" in markers:
+    if item.get_closest_marker("main"):
         return "main"
-    if markers & NEEDS or "record" in markers:
-        return "rest"
-    return "main" if is_hypothesis_test(item.obj) or (seconds or 0) < QUICK_SECONDS else "rest"
+    return "main" if item.nodeid.startswith(CORE) and _is_quick(item, seconds) else "rest"
 
 
-def _warn_of_budgets(suite: list[tuple[str, str, float | None]], wanted: str | None) -> None:
-    for name_of_tier, budget in BUDGET_SECONDS.items():
+def _is_quick(item: pytest.Item, seconds: float | None) -> bool:
+    markers = {marker.name for marker in item.iter_markers()}
+    if markers & NEEDS or markers & {"record", "long"}:
+        return False
+    return is_hypothesis_test(item.obj) or (seconds or 0) < QUICK_SECONDS
+
+
+def excess(suite: Suite, budget: Budget) -> str | None:
+    """Return a complaint that names the longest tests, if the suite exceeds the budget."""
+    seconds = Counter()
+    for name, its_tier, stored in suite:
+        if its_tier in budget.tiers and stored:
+            seconds[name] += stored
+    if seconds.total() <= budget.seconds:
+        return None
+    longest = "".join(f"\n{each:4.0f} s  {name}" for name, each in seconds.most_common(10))
+    problem = f"{budget.title} takes {seconds.total():.0f} s, and its budget is {budget.seconds} s."
+    return f"{problem} Make a test cheaper, or mark a sweep as long. The longest:{longest}"
+
+
+def _warn_of_budgets(suite: Suite, wanted: str | None) -> None:
+    for name_of_tier, budget in BUDGETS.items():
         if wanted not in (name_of_tier, None):
             continue
-        seconds = Counter()
         for name, its_tier, stored in suite:
-            if its_tier == name_of_tier and stored:
-                seconds[name] += stored
-                if stored > CASE_SECONDS_MAX:
-                    warnings.warn(f"{name} holds a worker for {stored:.0f} s. Split it.", stacklevel=1)
-        if seconds.total() > budget:
-            longest = "".join(f"\n{each:4.0f} s  {name}" for name, each in seconds.most_common(10))
-            excess = f"The tier {name_of_tier} takes {seconds.total():.0f} s, and its budget is {budget} s."
-            warnings.warn(f"{excess} Mark a sweep as long. The longest:{longest}", stacklevel=1)
+            if its_tier == name_of_tier and (stored or 0) > CASE_SECONDS_MAX:
+                warnings.warn(f"{name} holds a worker for {stored:.0f} s. Split it.", stacklevel=1)
+        if complaint := excess(suite, budget):
+            warnings.warn(complaint, stacklevel=1)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -84,6 +121,9 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     option, stored = config.option, stored_durations(config)
     seconds = {item: stored.get(record_name(item)) for item in items}
     tiers = {item: tier(item, seconds[item]) for item in items}
+    for item in items:
+        if tiers[item] == "main" or _is_quick(item, seconds[item]) or item.nodeid.startswith(TLA):
+            item.add_marker("versions")
     sources, only_failed = pytest.Config.ArgsSource, getattr(option, "lf", False)
     has_own_choice = config.args_source is sources.ARGS or only_failed or option.markexpr or option.keyword
     # Without a path, pytest collects its testpaths in the root folder, and elsewhere the working directory.
@@ -139,4 +179,4 @@ def pytest_testnodedown(node) -> None:
 
 def pytest_terminal_summary(terminalreporter, config: pytest.Config) -> None:
     if count := config.stash.get(_LEFT_OUT, 0):
-        terminalreporter.write_line(f"{count} slower tests were left out. Run them with --rest and --long.")
+        terminalreporter.write_line(f"{count} further tests were left out. Run them with --rest and --long.")

@@ -9,7 +9,7 @@ from models.api.test_api import PublicApi
 from models.api.test_mistakes import plant
 
 
-@pytest.mark.main
+@pytest.mark.versions
 def test_a_program_loses_the_rules_and_arguments_that_do_not_matter(monkeypatch):
     plant("an unchanged setting is no event", monkeypatch)
     program = """state = PublicApi()

@@ -11,7 +11,7 @@ import pytest
 from support.installed_copy import OVERRIDE, PACKAGES
 from support.paths import ROOT
 
-pytestmark = pytest.mark.main
+pytestmark = pytest.mark.versions
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""The kind of a test decides its tier, a budget only warns, and one setting gives the length of searches."""
+"""The kind of a test decides its tier, a budget fails only a release, and one setting gives the length of searches."""
 
 import json
 import os
@@ -9,7 +9,7 @@ import sys
 import pytest
 
 from support.paths import ROOT
-from support.selection import COLLECTED
+from support.selection import BUDGETS, COLLECTED, excess
 
 PLUGINS = ("xdist.plugin", "support.effort", "support.durations", "support.selection", "support.time_limit")
 SETTINGS = """
@@ -19,6 +19,7 @@ markers =
     main
     long
     java
+    versions
 """
 TIERS = """
 import pytest
@@ -39,23 +40,25 @@ def test_java(): pass
 @pytest.mark.parametrize("case", sample("ab", "a"))
 def test_sweep(case): pass
 """
+MACHINE = "import pytest\n@pytest.mark.main\ndef test_flush(): pass"
+CORE = "tests/properties/test_it.py"
 STORED = {"quick": 0.1, "slow": 0.4, "chosen": 9, "property": 9, "java": 0.1, "sweep": 0.1}
 MAIN, REST, LONG = {"quick", "new", "chosen", "property", "sweep[a]"}, {"slow", "java", "new_java"}, {"sweep[b]"}
 
 
 @pytest.fixture
 def run(tmp_path, monkeypatch):
-    """A function that runs pytest with our plugins on one file of tests, and returns its output."""
+    """A function that runs pytest with our plugins on one file of the core's tests, and returns its output."""
     (tmp_path / "pytest.ini").write_text(SETTINGS)
-    (tmp_path / "tests").mkdir()
-    stored = {f"tests/test_it.py::test_{name}": seconds for name, seconds in STORED.items()}
+    (tmp_path / CORE).parent.mkdir(parents=True)
+    stored = {f"{CORE}::test_{name}": seconds for name, seconds in STORED.items()}
     (tmp_path / "tests/durations.json").write_text(json.dumps(stored))
     monkeypatch.setenv("PYTHONPATH", str(ROOT / "tests"))
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     monkeypatch.delenv("PYTEST_ADDOPTS", raising=False)
 
     def run(tests, arguments, folder="."):
-        (tmp_path / "tests/test_it.py").write_text(tests)
+        (tmp_path / CORE).write_text(tests)
         plugins = [f"-p{name}" for name in (*PLUGINS, "_hypothesis_pytestplugin")]
         command = [sys.executable, "-m", "pytest", *plugins, "-rA", *arguments.split()]
         return subprocess.run(command, cwd=tmp_path / folder, capture_output=True, text=True).stdout
@@ -78,17 +81,32 @@ def test_the_gate_has_a_duration_for_each_test(suite, pytestconfig):
         assert not missing, "Before a release, run these with pytest --store-durations:\n" + "\n".join(missing)
 
 
-def test_a_duration_is_asked_for_only_at_a_release_and_a_budget_only_warns(run, tmp_path):
-    complete = "test_the_gate_has_a_duration_for_each_test"
-    tests = f"{TIERS}from cases.package.test_selection import suite, {complete}"
-    (tmp_path / "tests/durations.json").write_text(json.dumps({"tests/test_it.py::test_slow": 10_000}))
-    for arguments, failures in ("-n 1 --rest", []), ("-k gate", [complete]):
+@pytest.mark.long
+@pytest.mark.parametrize("tier", BUDGETS)
+def test_the_gate_keeps_its_budgets(tier, suite, pytestconfig):
+    """Only a release has to pass this. Until then, pytest warns."""
+    if pytestconfig.option.effort:
+        pytest.skip("an effort adds cases, and the budgets are for brief searches")
+    assert not (complaint := excess(suite, BUDGETS[tier])), complaint
+
+
+def test_a_missing_duration_or_an_exceeded_budget_fails_only_a_release(run, tmp_path):
+    """The budget of the gate is for both tiers together."""
+    complete, budgets = "test_the_gate_has_a_duration_for_each_test", "test_the_gate_keeps_its_budgets"
+    tests = f"{TIERS}from cases.package.test_selection import suite, {complete}, {budgets}"
+    durations = tmp_path / "tests/durations.json"
+    durations.write_text(json.dumps({f"{CORE}::test_chosen": 200, f"{CORE}::test_slow": 2001}))
+    for arguments, failures in ("-n 1 --rest", []), ("-k gate", [complete, f"{budgets}[rest]"]):
         output = run(tests, arguments)
         assert re.findall(r"FAILED \S+::(\S+)", output) == failures
-        assert "The tier rest takes 10000 s" in output
+        assert "The gate takes 2201 s" in output
         assert "The tier main" not in output
         assert "test_slow holds a worker" in output
-    assert "The tier" not in run(tests, ""), "plain pytest does not run that tier"
+    durations.write_text(json.dumps({f"{CORE}::test_chosen": 201, f"{CORE}::test_slow": 10_000}))
+    output = run(tests, "")
+    assert "The tier main takes 201 s" in output
+    assert "The gate takes" not in output, "plain pytest does not run all of it"
+    assert re.findall(r"FAILED \S+::(\S+)", run(tests, "-k budgets")) == [f"{budgets}[main]", f"{budgets}[rest]"]
 
 
 @pytest.mark.parametrize(
@@ -107,14 +125,25 @@ def test_a_duration_is_asked_for_only_at_a_release_and_a_budget_only_warns(run, 
 def test_what_runs_and_what_is_said_of_the_rest(arguments, expected, left_out, run):
     output = run(TIERS, arguments)
     assert set(re.findall(r"PASSED .*::test_(\S+)", output)) == expected
-    said = re.search(r"(\d+) slower tests were left out", output)
+    said = re.search(r"(\d+) further tests were left out", output)
     assert (said and int(said[1])) == left_out
 
 
+def test_outside_the_core_a_quick_test_is_not_main_but_is_repeated_with_other_versions(run, tmp_path):
+    """So is each test of `vsync.tla`, although it needs Java."""
+    for name, marker in ("tools", ""), ("tla", "@pytest.mark.java"):
+        (tmp_path / "tests/cases" / name).mkdir(parents=True)
+        (tmp_path / f"tests/cases/{name}/test_{name}.py").write_text(
+            f"import pytest\n{marker}\ndef test_{name}(): pass"
+        )
+    for arguments, expected in ("", MAIN), ("-m versions", {*MAIN, "tools", "tla"}):
+        assert set(re.findall(r"PASSED .*::test_(\S+)", run(TIERS, arguments))) == expected
+
+
 def test_the_machines_of_the_protocols_run_before_even_the_longest_tests(run, tmp_path):
-    (tmp_path / "tests/durations.json").write_text(json.dumps({"tests/test_it.py::test_chosen": 50}))
+    (tmp_path / "tests/durations.json").write_text(json.dumps({f"{CORE}::test_chosen": 50}))
     (tmp_path / "tests/models/protocols/flush").mkdir(parents=True)
-    (tmp_path / "tests/models/protocols/flush/test_flush.py").write_text("def test_flush(): pass")
+    (tmp_path / "tests/models/protocols/flush/test_flush.py").write_text(MACHINE)
     assert re.findall(r"PASSED \S+::(\S+)", run(TIERS, ""))[:2] == ["test_flush", "test_chosen"]
 
 
@@ -122,7 +151,9 @@ def test_the_machines_of_the_protocols_run_before_even_the_longest_tests(run, tm
 def test_each_worker_begins_with_its_share_of_the_machines(selection, run, tmp_path):
     """An idle worker steals only from the end of another's tests, and leaves it two."""
     (tmp_path / "tests/models/protocols/flush").mkdir(parents=True)
-    cases = "import pytest\n@pytest.mark.parametrize('number', range({}))\ndef test_{}(number): pass\n"
+    cases = (
+        "import pytest\n@pytest.mark.main\n@pytest.mark.parametrize('number', range({}))\ndef test_{}(number): pass\n"
+    )
     (tmp_path / "tests/models/protocols/flush/test_flush.py").write_text(cases.format(6, "machine"))
     output = run(cases.format(20, "other"), f"-v -n 3 --dist worksteal {selection}")
     for worker in range(3):
@@ -133,7 +164,7 @@ def test_each_worker_begins_with_its_share_of_the_machines(selection, run, tmp_p
 def test_the_same_tests_run_from_the_folder_tests(arguments, expected, run, tmp_path):
     """The working directory is no path that the user has chosen."""
     (tmp_path / "tests/models/protocols/flush").mkdir(parents=True)
-    (tmp_path / "tests/models/protocols/flush/test_flush.py").write_text("def test_flush(): pass")
+    (tmp_path / "tests/models/protocols/flush/test_flush.py").write_text(MACHINE)
     assert set(re.findall(r"PASSED .*::test_(\S+)", run(TIERS, arguments, folder="tests"))) == expected
 
 
@@ -150,8 +181,8 @@ def test_failing(): assert False
 """
     run(tests, "--store-durations -n 1")
     stored = json.loads((tmp_path / "tests/durations.json").read_text())
-    assert list(stored) == ["tests/test_it.py::test_parent"]
-    assert stored["tests/test_it.py::test_parent"] >= 0.45
+    assert list(stored) == [f"{CORE}::test_parent"]
+    assert stored[f"{CORE}::test_parent"] >= 0.45
 
 
 def test_an_effort_makes_searches_longer_and_fresh_and_its_seed_repeats_them(run):
@@ -187,8 +218,8 @@ def test_endless():
 def test_next(): pass
 """
     output = run(tests, "-n 1 -o test_seconds_max=2")
-    assert "FAILED tests/test_it.py::test_endless" in output
-    assert "PASSED tests/test_it.py::test_next" in output
+    assert f"FAILED {CORE}::test_endless" in output
+    assert f"PASSED {CORE}::test_next" in output
 
 
 @pytest.mark.parametrize(("in_ci", "outcome"), [("", "1 skipped"), ("1", "1 error")])

@@ -364,7 +364,7 @@ class PublicApi(RuleBasedStateMachine):
                         experiments.check_last_multicasts(self.system)
 
 
-@pytest.mark.main
+@pytest.mark.versions
 def test_the_public_api():
     """Every promise of `Node` and `Group` holds in every run."""
     search(PublicApi, effort.seed(), effort.runs(27, 400))

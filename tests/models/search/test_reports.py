@@ -19,7 +19,7 @@ from vsync.types import Address, View
 CHECKS = {"require", "require_equal", "require_refusal", "WrongStep"}
 
 
-@pytest.mark.main
+@pytest.mark.versions
 @pytest.mark.parametrize("machine", SEARCHES, ids=lambda machine: machine.__name__)
 def test_the_program_repeats_the_run_and_passes_once_the_mistake_is_gone(machine, monkeypatch):
     """The run is a whole one, so the program has all kinds of argument."""

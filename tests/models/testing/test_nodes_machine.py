@@ -233,7 +233,7 @@ def cancelling(new_job, argument_of, job_in) -> type[NodesMachine]:
     return Jobs
 
 
-@pytest.mark.main
+@pytest.mark.versions
 @pytest.mark.parametrize(
     ("new_job", "argument_of", "job_in", "printed"),
     [

@@ -509,7 +509,7 @@ def _is_own_timeout(error):
     return isinstance(error, TimeoutError) and not modules[-2].startswith("vsync")
 
 
-@pytest.mark.main
+@pytest.mark.versions
 @pytest.mark.parametrize("start", range(0, RUNS, RUNS_PER_TEST))
 def test_the_toolkit(start):
     """Every promise of every tool holds in every run."""
@@ -530,7 +530,7 @@ def runs_again_after_a_refused_report(jitter):
     return bool(again) and not first.life.is_hit(scheduler.until_settled(first))
 
 
-@pytest.mark.main
+@pytest.mark.versions
 def test_an_action_may_run_again_if_its_member_dies_before_it_repeats_a_refused_report():
     """The view must change within milliseconds of the report, so the delays vary until it does."""
     assert any(map(runs_again_after_a_refused_report, range(100)))
