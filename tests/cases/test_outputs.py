@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from support.command_line import HEADER, unwrapped
+from support.effort import one_in
 from support.full_disk import contents_of, files_limited_to
 from vsync import tools
 from vsync.errors import InputError
@@ -75,7 +76,9 @@ UNNAMED = [
 ]
 
 
-@pytest.mark.parametrize(("words", "file"), UNNAMED, ids=[f"{words.split()[0]} {file}" for words, file in UNNAMED])
+@pytest.mark.parametrize(
+    ("words", "file"), one_in(8, UNNAMED), ids=[f"{words.split()[0]} {file}" for words, file in UNNAMED]
+)
 def test_a_file_that_nobody_has_named_is_replaced_only_if_vsync_wrote_it(words, file, vsync):
     """The user's file stops the command before it has changed anything. The command's own files do not."""
     Path("out").mkdir()
@@ -89,6 +92,7 @@ def test_a_file_that_nobody_has_named_is_replaced_only_if_vsync_wrote_it(words, 
         assert vsync(*shlex.split(words)) != 2, vsync.err
 
 
+@pytest.mark.long
 def test_a_failing_run_is_replaced_after_its_trace_was_moved_away(vsync):
     """The user keeps that for a test. A trace of the user's own in its place stays."""
     words = shlex.split(f"conform --level fifo -o out {FAILING_PROGRAM}")
@@ -132,12 +136,13 @@ def test_a_slide_is_replaced_unless_the_teacher_has_made_it(vsync):
     assert slide.read_text() == "<svg>my own</svg>"
 
 
+@pytest.mark.long
 @pytest.mark.java
 @pytest.mark.parametrize(
     ("model", "code", "suffixes"),
     [
         ("Count.cfg", 1, [".txt"]),
-        pytest.param("MCSiteViews_MinorityCommits", 0, [".html", ".jsonl", ".txt"], marks=pytest.mark.long),
+        ("MCSiteViews_MinorityCommits", 0, [".html", ".jsonl", ".txt"]),
     ],
 )
 def test_a_counterexample_replaces_an_earlier_one_but_no_notes_of_that_name(model, code, suffixes, vsync):

@@ -334,6 +334,7 @@ def test_a_view_that_a_log_only_repeats_is_not_its_start() -> None:
     assert check_file(trace(logs, configuration={RESTATES: True}, **LATE)).holds
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_tlc_agrees_and_the_report_says_what_it_has_left_out(vsync) -> None:
     """It confirms a split brain. It leaves out only what it would get wrong."""

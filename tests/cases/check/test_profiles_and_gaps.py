@@ -32,6 +32,7 @@ def test_profiles_and_gaps(vsync, logs: str, header: dict, broken: str) -> None:
     assert broken in vsync.out
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_tlc_agrees_on_all_of_these_and_takes_a_long_trace_in_parts(vsync) -> None:
     """The part with the violation is among them."""

@@ -74,6 +74,7 @@ def test_tlc_says_the_same(path: Path, by_tlc: dict[Path, TlcCheckResult]) -> No
     assert disagreement(check_file(path), by_tlc[path]) is None
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_tlc_takes_views_that_are_numbered_by_the_time(tmp_path: Path) -> None:
     """View numbers beyond 32 bits, such as milliseconds, give the same verdicts.
@@ -160,6 +161,7 @@ def test_groups_need_no_clock(tmp_path: Path) -> None:
         assert check_file(apart).violations == ()
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_verdict_can_be_limited(tmp_path: Path) -> None:
     """Only guarantees that the caller asks for and the header claims are checked."""

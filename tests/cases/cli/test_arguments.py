@@ -11,6 +11,7 @@ import pytest
 import shtab
 
 from support.command_line import HEADER, VIEW, CommandLine, unwrapped, written
+from support.effort import one_in
 from support.paths import ROOT
 from vsync import __version__
 from vsync.cli import main
@@ -218,7 +219,7 @@ def test_an_option_without_effect_is_refused(vsync: CommandLine, words: tuple[st
     assert "See 'vsync" not in vsync.err, "argparse accepts the options"
 
 
-@pytest.mark.parametrize("shell", shtab.SUPPORTED_SHELLS)
+@pytest.mark.parametrize("shell", one_in(3, shtab.SUPPORTED_SHELLS))
 def test_each_offered_shell_gets_a_script(vsync: CommandLine, shell: str) -> None:
     assert vsync("completion", shell) == 0
     assert "assignment" in vsync.out

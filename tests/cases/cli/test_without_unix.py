@@ -64,6 +64,7 @@ def test_every_command_starts_without_unix(tmp_path):
     assert done.returncode == 0, done.stderr
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_commands_work_without_unix(tmp_path):
     """Commands read, write and replace files, and start and stop processes."""

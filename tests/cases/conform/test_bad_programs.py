@@ -12,6 +12,7 @@ from types import SimpleNamespace
 import pytest
 
 from support.command_line import as_process, is_running, needs_proc, unwrapped
+from support.effort import one_in
 from support.programs import SIGKILL
 from vsync.conform import Scenario, Settings, processes, protocol, run_scenario
 from vsync.conform.application import Application
@@ -73,7 +74,7 @@ def test_a_mistake_is_named_with_its_node_and_last_lines(program, statement, sen
     assert max(map(len, failure.details)) < 250
 
 
-@pytest.mark.parametrize("statement", ["time.sleep(60)", "while True: print('again', file=sys.stderr)"])
+@pytest.mark.parametrize("statement", one_in(2, ["time.sleep(60)", "while True: print('again', file=sys.stderr)"]))
 def test_a_hang_ends_at_the_step_timeout(program, statement):
     result = run_scenario(program(on_delivery(statement)), Settings(level="fifo", step_seconds=1.5), ONE_MESSAGE)
     assert "n2 did not write done within 1.5 s. Look for an endless loop" in result.failure.sentence
@@ -209,7 +210,7 @@ def test_the_children_of_a_program_end_with_it(program):
 
 
 @needs_proc
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, SIGKILL])
+@pytest.mark.parametrize("number", one_in(3, [signal.SIGINT, signal.SIGTERM, SIGKILL]))
 def test_no_process_is_left_if_the_harness_is_stopped(program, number):
     """The node hangs and has children, so none would notice that its input has ended. That is in a drawn run."""
     hang = f"{CHILDREN}\n            open('hangs', 'w'); time.sleep(60)"
@@ -251,6 +252,7 @@ sys.exit(main())
 """
 
 
+@pytest.mark.long
 @needs_proc
 @pytest.mark.parametrize("moment", ["in_a_draw", "in_a_collection"])
 def test_no_process_is_left_if_the_harness_is_stopped_inside_hypothesis(program, moment):

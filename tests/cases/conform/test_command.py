@@ -38,7 +38,7 @@ OWN_TIMER = (
 )
 
 
-@pytest.mark.long  # in the gate, the tutorial makes these searches with the starter in Python
+@pytest.mark.long
 @pytest.mark.parametrize("language", STARTERS)
 def test_a_starter_passes_the_first_level_and_fails_the_second(vsync, tmp_path, monkeypatch, language):
     starter = STARTERS[language]
@@ -141,6 +141,7 @@ def test_a_pass_says_what_was_exercised_and_what_it_cost(vsync, program):
     assert not Path("conform-failure").exists()
 
 
+@pytest.mark.long
 def test_the_profile_and_the_faults_decide_what_is_demanded(vsync, program):
     command = program()
     assert vsync("conform", "--level", "total", "--without", "Causal", "--json", "--", *command) == 1
@@ -158,6 +159,7 @@ def test_the_profile_and_the_faults_decide_what_is_demanded(vsync, program):
     assert "never delivers m1" in vsync.out
 
 
+@pytest.mark.long
 def test_a_program_that_is_not_deterministic_is_told_so(vsync, program):
     command = program((SENT, '{"message": message, "id": random.random()})'))
     assert vsync("conform", "--level", "causal", "--json", "--", *command) == 1
@@ -169,6 +171,7 @@ def test_a_program_that_is_not_deterministic_is_told_so(vsync, program):
     assert vsync.out.endswith("\n\nThe same moves can give different runs, as is usual with threads.\n")
 
 
+@pytest.mark.long
 def test_state_that_leaks_between_runs_is_noticed(vsync, program):
     leak = (
         ("RESEND_MS = 20\n", "RESEND_MS = 20\nIDS = iter(range(10**9))\n"),
@@ -227,6 +230,7 @@ def test_the_same_seeds_give_the_same_runs_on_cores_and_on_a_cluster(program):
     )
 
 
+@pytest.mark.long
 def test_the_pytest_helper_fails_with_the_smallest_run(program):
     assert assert_conforms(program(), "fifo", runs=5).runs == 5
     with pytest.raises(AssertionError, match=r"(?s)Causal: .*multicasts m2.*vsync replay out/run.jsonl -- "):
@@ -251,6 +255,7 @@ print(getattr(folder := storage_directory(), "path", folder))
     assert Path(folder.strip()) == Path(".hypothesis").resolve()
 
 
+@pytest.mark.long
 def test_a_seed_gives_the_same_runs_whatever_the_caller_has_imported(tmp_path):
     """Hypothesis would also draw the literals that it finds in the caller's modules. For the caller, it still does."""
     literals = [b"%*d" % (size, number) for size in range(1, 21) for number in range(3)]

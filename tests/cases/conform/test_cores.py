@@ -40,6 +40,7 @@ def test_what_fails_only_in_a_worker_is_undecided_and_saved(vsync, program, monk
     assert vsync(*test, "--cores", "1", "--", *program(ONLY_ONE_COPY)) == 0
 
 
+@pytest.mark.long
 def test_all_batches_of_the_workers_count(program, monkeypatch):
     monkeypatch.setattr(search, "BATCH_RUNS", 5)
     alone, shared = (check_program(program(), QUICK, runs=30, cores=cores) for cores in (1, 2))
@@ -48,6 +49,7 @@ def test_all_batches_of_the_workers_count(program, monkeypatch):
     assert shared.exercised == alone.exercised
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("varies", "expected"), [(False, [64]), (True, [])])
 def test_the_command_takes_all_cores_if_the_program_repeats_its_runs(vsync, program, monkeypatch, varies, expected):
     asked = []
@@ -62,6 +64,7 @@ def test_the_command_takes_all_cores_if_the_program_repeats_its_runs(vsync, prog
     assert asked == expected
 
 
+@pytest.mark.long
 def test_a_script_without_a_guard_is_told_so(program):
     Path("script.py").write_text(
         "from vsync.conform import Settings, check_program\n"

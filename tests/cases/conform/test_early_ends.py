@@ -12,6 +12,7 @@ import attrs
 import pytest
 
 from support.command_line import as_process, unwrapped
+from support.effort import one_in
 from support.programs import SIGKILL
 from vsync.cli.parser import load_command
 from vsync.cli.terminal import Terminal
@@ -30,7 +31,7 @@ def moves_in(trace: str) -> int:
     return len(header["configuration"]["conform"]["scenario"]["moves"])
 
 
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, SIGKILL])
+@pytest.mark.parametrize("number", one_in(3, [signal.SIGINT, signal.SIGTERM, SIGKILL]))
 def test_a_signal_after_the_first_failure_loses_nothing(vsync, program, number):
     """The signal comes in the first run after the trace is saved, in which the program hangs."""
     assert vsync("conform", "--level", "fifo", "--", *program(DELIVERS_TWICE)) == 1
@@ -126,6 +127,7 @@ def test_a_closed_pipe_loses_no_file(program):
     assert "NoDuplication" in Path("report.xml").read_text()
 
 
+@pytest.mark.long
 def test_what_a_worker_finds_is_saved_before_it_is_shrunk(program):
     sizes = []
 

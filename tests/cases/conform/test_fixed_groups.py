@@ -8,6 +8,7 @@ import sys
 import pytest
 
 from support import gossip_node as gossip
+from support.effort import one_in
 from vsync.conform import Scenario, Settings, check_program, run_scenario, save
 from vsync.conform.application import Application
 from vsync.conform.cost import ReferenceNodes
@@ -158,15 +159,18 @@ def test_a_restart_works_with_processes_and_is_drawn(features, tmp_path):
 
 @pytest.mark.parametrize(
     ("move", "message"),
-    [
-        (Crash("n1"), "do not name the fault 'crash'"),
-        (Restart("n1"), "does not declare the feature restart"),
-        (Suspect("n1", 5), "has no fault 'suspicion'"),
-        (Join(), "only at the level state"),
-        (Multicast("n1", "abcast"), "only cbcast"),
-        (Multicast("n3"), "names the node 'n3'"),
-        (Wait(0), "not valid"),
-    ],
+    one_in(
+        3,
+        [
+            (Crash("n1"), "do not name the fault 'crash'"),
+            (Restart("n1"), "does not declare the feature restart"),
+            (Suspect("n1", 5), "has no fault 'suspicion'"),
+            (Join(), "only at the level state"),
+            (Multicast("n1", "abcast"), "only cbcast"),
+            (Multicast("n3"), "names the node 'n3'"),
+            (Wait(0), "not valid"),
+        ],
+    ),
 )
 def test_the_python_api_refuses_a_move_that_cannot_be_made(move, message):
     with pytest.raises(InputError, match=message):
@@ -238,6 +242,7 @@ def test_the_init_of_a_restart_names_crashes_among_the_faults():
     assert ["crash" in init["faults"] for init in restarts(run(Restart("n2")))] == [True]
 
 
+@pytest.mark.long
 def test_all_runs_have_the_prescribed_number_of_nodes():
     """Those that measure the costs do, too."""
     report = check_program([*PROGRAM, "reset"], Settings(level="causal", nodes=3), runs=5)

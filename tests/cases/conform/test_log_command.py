@@ -29,6 +29,7 @@ def _in_a_new_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
+@pytest.mark.long
 def test_a_failure_is_reported_saved_explained_drawn_and_repeated(vsync):
     command = log_program("proposes twice", "logs an error")
     assert vsync("conform", "--level", "log", "--junit", "report.xml", "--", *command) == 1
@@ -50,6 +51,7 @@ def test_a_failure_is_reported_saved_explained_drawn_and_repeated(vsync):
     assert vsync("replay", TRACE, "--", *log_program()) == 0
 
 
+@pytest.mark.long
 def test_a_pass_says_what_was_not_tried(vsync):
     assert vsync("conform", "--level", "log", "--runs", "2", "--nodes", "3", "--", *log_program("files")) == 0
     assert "added node, removed node" in unwrapped(vsync.out)
@@ -179,6 +181,7 @@ def test_assert_conforms_fails_with_the_run():
         assert_conforms(log_program("proposes twice"), "log", output="out", time_limit=0.001, progress=False)
 
 
+@pytest.mark.long
 def test_files_survive_a_restart():
     moves = (Commit(), Restart("n1"), Restart("n2"), Restart("n3"))
     assert run_scenario(log_program("files"), LOG, Scenario(3, moves)).failure is None
@@ -202,6 +205,7 @@ def test_a_move_that_cannot_be_made_is_refused(move, message):
         run_scenario(log_program("connections"), LOG, Scenario(2, (move,)))
 
 
+@pytest.mark.long
 def test_a_pass_says_that_all_requests_of_a_kind_were_refused(vsync):
     """A longer search would not help, so they do not count as untried."""
     assert vsync("conform", "--init", "python", "--level", "log") == 0

@@ -4,6 +4,7 @@ from itertools import chain, repeat
 
 import pytest
 
+from support.effort import one_in
 from support.gossip_node import gossip_node
 from support.searches import searched_runs
 from vsync.conform import Extent, Scenario, Settings, protocol
@@ -69,7 +70,7 @@ def test_a_mistake_that_needs_a_long_fault_a_burst_or_a_restart_is_found(node, n
     assert any(isinstance(move, needed | Delay | Partition if needed is Lose else needed) for move in moves)
 
 
-@pytest.mark.parametrize(("node", "level"), [(ReferenceNode, "state"), (gossip_node(), "causal")])
+@pytest.mark.parametrize(("node", "level"), one_in(2, [(ReferenceNode, "state"), (gossip_node(), "causal")]))
 def test_the_recorded_moves_repeat_a_run_without_the_search(node, level):
     nodes, settings = ReferenceNodes(node), Settings(level=level)
     runs = searched_runs(nodes, settings, 6)
@@ -144,6 +145,7 @@ def test_the_timeouts_are_the_programs_own():
     assert knowledge.timeouts_ms() == [700, 1_500]
 
 
+@pytest.mark.long
 def test_a_burst_that_exceeds_the_limits_of_a_run_does_not_fail_the_program(monkeypatch):
     monkeypatch.setattr(protocol, "RUN_STEPS_MAX", 400)
     tally = search(repeater(), Settings(level="fifo", nodes=2), runs=40)

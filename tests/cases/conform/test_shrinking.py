@@ -79,6 +79,7 @@ def test_a_lack_of_progress_keeps_all_steps():
     assert sliced(whole) is whole
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "scenario", "steps"),
     [

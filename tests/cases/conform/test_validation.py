@@ -70,6 +70,7 @@ def test_the_verdict_counts_the_steps_of_each_action(vsync, program, conform):
     assert vsync.json["deterministic"]
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_rejected_run_fails_the_test_and_is_saved_for_check_and_replay(vsync, program, conform):
     command = program(*RECORDING, FORGETS)

@@ -91,6 +91,7 @@ def test_a_long_trace_that_breaks_a_guarantee_is_not_measured(
     assert "violates a guarantee" in capsys.readouterr().err
 
 
+@pytest.mark.long
 def test_each_measured_command_reaches_the_verdict_that_its_row_names(tmp_path: Path, monkeypatch) -> None:
     """A command that ended early with an error would look fast."""
     monkeypatch.chdir(tmp_path)

@@ -58,6 +58,7 @@ def test_a_damaged_state_is_an_error(tmp_path: Path, monkeypatch: pytest.MonkeyP
         asyncio.run(transfer.measure_transfer("state", 1, at_daemons=False))
 
 
+@pytest.mark.long
 @pytest.mark.sockets
 def test_a_stopped_process_shows_as_an_exclusion(monkeypatch: pytest.MonkeyPatch) -> None:
     """The third process is stopped until the others have excluded it; the transfer still completes."""
@@ -220,6 +221,7 @@ def test_a_map_is_measured_in_a_checkpoint_and_a_join() -> None:
     assert all(0 < phase.put_seconds <= phase.seconds for phase in (found.checkpoint, found.join))
 
 
+@pytest.mark.long
 @pytest.mark.sockets
 def test_the_other_release_runs_its_own_members_and_daemons(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """It finds vsync only in its own environment, whatever PYTHONPATH says."""

@@ -12,6 +12,7 @@ from vsync_dev.bench import machines
 from vsync_dev.bench.machines import Load, measure_beside, measure_here
 
 
+@pytest.mark.long
 def test_three_sites_deliver_what_one_or_all_of_them_multicast(capsys: pytest.CaptureFixture[str], monkeypatch) -> None:
     """Each load is measured here and in the other environment, which is this one, too."""
     few = [Load(kind=kind, senders=3, size=64, in_flight=number) for kind in ("cbcast", "abcast") for number in (2, 60)]

@@ -28,6 +28,7 @@ def test_each_module_with_models_and_each_proof_belongs_to_a_behaviour() -> None
         assert any(model.verdict == "holds" for model in evidence._models_of(each, each.module)), each.name
 
 
+@pytest.mark.long
 @pytest.mark.record
 def test_a_claim_goes_with_its_evidence(tmp_path: Path) -> None:
     """Without its refinements and its trace module, the row of the links claims none of them."""

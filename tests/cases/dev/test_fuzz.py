@@ -118,6 +118,7 @@ def test_the_value_must_give_the_same_bytes() -> None:
 # -- The command ------------------------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_the_command_ends_with_0_if_nothing_is_found() -> None:
     """Exit code 0, and a JSON object with how many inputs were accepted and refused."""
     # In a process of its own, since the measure of memory would include the threads of earlier tests.

@@ -229,6 +229,7 @@ RisesProp == [][\A t \in Tanks : level'[t] >= level[t]]_level
     assert "killed" not in outcomes
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_the_search_continues_past_a_rule_to_a_guarantee(tank, tmp_path):
     """Each of these breaks the rule first. A mutant inside the text of a guarantee does not violate it."""
@@ -311,6 +312,7 @@ def test_only_a_violated_property_kills_and_tlc_agrees(tank, tmp_path):
         assert run_tlc(tmp_path / "Tank.tla", config, brief=True).verdict is verdict
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_run_resumes_and_repeats_what_is_stale(tank, tmp_path):
     """The planted results are false, so they show which mutants and models a run skips."""
@@ -457,6 +459,7 @@ def test_a_target_has_mutants_in_async_code_and_in_loops(tmp_path):
     ]
 
 
+@pytest.mark.long
 @needs_fork
 def test_a_search_stores_the_kills_of_a_test_under_its_guarantee(tmp_path):
     """It begins without records, and the mutants that it has not killed are still due."""
@@ -466,6 +469,7 @@ def test_a_search_stores_the_kills_of_a_test_under_its_guarantee(tmp_path):
     assert (code, found) == (1, {("other test", test, "NothingUndoneInv", "guarantee"), (NOT_RUN, None, None, None)})
 
 
+@pytest.mark.long
 @needs_fork
 def test_an_exception_or_a_changed_trace_is_no_kill(tmp_path):
     """Only the first of these breaks what the scenario expects; the last one changes its recorded variables."""
@@ -482,6 +486,7 @@ def test_an_exception_or_a_changed_trace_is_no_kill(tmp_path):
     assert (code, report["sampled"], {each["mutant"] for each in report["outdated"]}) == (1, 3, set(keys[1:]))
 
 
+@pytest.mark.long
 @needs_fork
 def test_a_measurement_counts_an_exception_as_caught_and_drops_no_slow_test(tmp_path):
     """No check would be quick enough for a search."""
@@ -503,6 +508,7 @@ def test_a_measurement_counts_an_exception_as_caught_and_drops_no_slow_test(tmp_
     assert {key: each.finding.outcome for key, each in Store(tmp_path).results("code", "Flush").items()} == keys
 
 
+@pytest.mark.long
 def test_a_measurement_samples_the_killed_mutants_of_the_protocols():
     mutants = code_mutants()
     sample = sample_of_kills(mutants, 5, seed=1)

@@ -73,6 +73,7 @@ def test_partitions_between_namespaces(tmp_path, monkeypatch):
     assert list(tmp_path.glob("round1/node?.2.jsonl"))
 
 
+@pytest.mark.long
 def test_proxies_replace_namespaces_that_cannot_be_made(tmp_path, monkeypatch, capsys):
     """Without the tools for namespaces, `--network` still partitions the nodes."""
     monkeypatch.setenv("PATH", str(tmp_path))

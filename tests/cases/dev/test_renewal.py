@@ -144,6 +144,7 @@ def clocks(folder: Path, modulus: int, seconds: float = 1000) -> None:
     ranking.write_record(folder / ranking.FILE, ranking.Record(seconds={"Quick": 1, "Slow": seconds}))
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_slow_model_waits_for_a_release_and_has_no_result_until_then(tmp_path: Path, vsync, capsys) -> None:
     """A wrong edit stays refuted however often the script runs, and an edit that is undone needs no slow model."""

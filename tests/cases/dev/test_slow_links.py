@@ -24,6 +24,7 @@ def _namespaces():
         pytest.skip(str(error))
 
 
+@pytest.mark.long
 def test_all_bytes_are_counted_and_waste_is_reported(monkeypatch):
     monkeypatch.setattr(links, "OVERHEAD_MAX", 1.0)
     report = load_links(Network(mbits=50), 1, PATIENT)

@@ -93,6 +93,7 @@ def test_a_script_fails_for_what_an_application_could_ignore(bug: str, words: st
     assert words in run_nodes(scripted(), 0, script).run.failure
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_the_command_lets_tlc_check_the_steps(capsys) -> None:
     assert main(["dev", "tools", "semaphores", "--runs", "1", "--spec", "--json"]) == 0

@@ -26,10 +26,26 @@ NOT_RUN = {
 }
 """How many blocks of each page cannot run in a test. Each of them gives its reason."""
 TUTORIALS = [page for page in manual() if page.path.parent.name == "start"]
+IN_GATE = (
+    "README.md",
+    "docs/index.md",
+    "docs/concepts/",
+    "docs/guides/groups",
+    "docs/guides/isis-tools",
+    "docs/guides/maps-and-queues",
+    "docs/guides/sessions-and-locks",
+    "docs/guides/tools",
+    "docs/reference/daemon-protocol",
+    "docs/reference/trace-format",
+    "docs/start/check-a-log",
+    "traces/",
+)
+"""The other pages are left to the long tier. They search, run TLC or start clusters, as the commands' own tests do."""
 
 
 def with_markers(example: Example) -> object:
-    return pytest.param(example, id=example.name, marks=markers_of(example))
+    tier = [] if example.name.startswith(IN_GATE) else [pytest.mark.long]
+    return pytest.param(example, id=example.name, marks=[*markers_of(example), *tier])
 
 
 @pytest.mark.parametrize("example", [with_markers(each) for page in manual() for each in page.examples])
@@ -78,7 +94,7 @@ def test_a_tutorial_is_true_for_a_reader_who_repeats_each_step(
 
 @pytest.mark.main
 def test_pages_and_lessons_quote_the_present_rules() -> None:
-    """Running the pages is left to the gate, but plain `pytest` has to name a quotation that an edit has outdated."""
+    """Plain `pytest` runs no page, but it has to name a quotation that an edit has outdated."""
     for page in [*manual(), Page(ROOT / "tests" / "models" / "README.md")]:
         for block in page.blocks:
             if path := block.directives.get("excerpt"):

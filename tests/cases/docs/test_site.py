@@ -94,6 +94,7 @@ def test_former_addresses_lead_to_headings() -> None:
     assert [(name, anchor) for name, anchor in targets if anchor not in Page(DOCS / name).anchors] == []
 
 
+@pytest.mark.long
 def test_the_site_builds(tmp_path: Path) -> None:
     """It has all pages, lessons and the API, can be searched for the field's terms, and no page names
     another host.

@@ -78,6 +78,7 @@ def _remove_the_bug() -> None:
     World._event = World._event.original  # type: ignore[method-assign, attr-defined]
 
 
+@pytest.mark.long
 def test_the_trace_of_a_remote_failure_is_kept_locally(scheduler: str, tmp_path: Path) -> None:
     """The trace of a run that fails on a worker is written here."""
     with Client(scheduler) as client:
@@ -148,6 +149,7 @@ def test_workers_that_leave_after_the_version_check_are_missed(scheduler: str, m
         list(cluster.results_of(abs, range(3), scheduler=scheduler))
 
 
+@pytest.mark.long
 def test_a_scheduler_that_dies_is_reported(tmp_path: Path) -> None:
     """If the scheduler is lost, the error says so."""
     file = tmp_path / "scheduler.json"

@@ -22,6 +22,7 @@ def second_tab(student, address):
     return Student(opened.value, by_keys=False)
 
 
+@pytest.mark.long
 def test_two_servers_keep_the_runs_of_both_and_a_tab_undoes_its_own_reset(tmp_path):
     work = StudentWork(path=tmp_path / "work")
     with serving(Server(ALL, work)) as one, serving(Server(ALL, work)) as other, student_at(one.address) as first:
@@ -43,6 +44,7 @@ def test_two_servers_keep_the_runs_of_both_and_a_tab_undoes_its_own_reset(tmp_pa
         assert first.has_made() == OTHER
 
 
+@pytest.mark.long
 def test_links_replace_no_run_for_good_and_twenty_runs_are_kept():
     runs = [[f"A multicasts m{number}"] for number in range(23)]
     with served_lessons() as server, student_at(f"{server.address}#free") as student:
@@ -56,6 +58,7 @@ def test_links_replace_no_run_for_good_and_twenty_runs_are_kept():
         assert len([key for key in server.work.updated({}) if key.startswith("run free: ")]) == 21
 
 
+@pytest.mark.long
 def test_an_exported_site_keeps_the_runs_of_each_tab_and_those_of_0_13_0():
     """The server plays the moves here, in place of Pyodide. The work is in the browser."""
     with served_lessons() as server:
@@ -78,6 +81,7 @@ def test_an_exported_site_keeps_the_runs_of_each_tab_and_those_of_0_13_0():
         assert server.work.updated({}) == {}
 
 
+@pytest.mark.long
 def test_an_open_list_of_lessons_tells_what_has_become_of_the_work():
     """Another tab wins a lab, and then the file is damaged."""
     with served_lessons() as server, student_at(server.address) as student:

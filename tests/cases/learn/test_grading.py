@@ -75,6 +75,7 @@ def test_a_missed_mistake_is_named_by_its_lesson():
     assert sentence.endswith("It misses what goes wrong in the lab of lesson 6.")
 
 
+@pytest.mark.long
 def test_the_time_limit_is_that_of_one_run(monkeypatch):
     """On a busy computer, all runs together may take much longer."""
     monkeypatch.setattr(server, "RUN_SECONDS", 3)
@@ -90,6 +91,7 @@ def deliverable(*arguments):
     assert json.loads(server.grade_in_subprocess(json.dumps(request)))["verdict"] == "holds"
 
 
+@pytest.mark.long
 def test_an_exercise_as_a_file(vsync, monkeypatch):
     """It is written, and then graded with the usual exit codes."""
     assert [vsync("learn", "exercise", "fifo") for _ in range(2)] == [0, 1]
@@ -160,6 +162,7 @@ def test_a_line_is_shown_wherever_it_is_printed(body, below):
     assert "seen\n" in graded("clocks", code)["printed"]
 
 
+@pytest.mark.long
 def test_a_right_answer_shows_what_it_has_printed_last():
     code = f"""{SOLUTIONS["clocks"]}
 right, calls = happened_before, []

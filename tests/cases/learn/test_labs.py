@@ -135,6 +135,7 @@ def test_the_verdict_of_a_lab_cites_the_numbers_that_its_events_have_in_the_pict
     assert {*re.findall(r"(?:events?|and) (\d+)", argument)} == {"1", "2", "3", "4", "5"}
 
 
+@pytest.mark.long
 def test_free_play_breaks_nothing():
     for seed in effort.seeds(100, 400):
         assert not (run := random_run(Setting(), right, seed)).violations, run.made

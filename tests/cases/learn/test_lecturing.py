@@ -2,6 +2,7 @@
 
 import pytest
 
+from support.effort import one_in
 from support.student import served_lessons, student_at
 
 pytestmark = [pytest.mark.browser, pytest.mark.sockets]
@@ -17,7 +18,7 @@ def lecturer():
         yield student
 
 
-@pytest.mark.parametrize(("back", "forth"), [("PageUp", "PageDown"), ("ArrowLeft", "ArrowRight")])
+@pytest.mark.parametrize(("back", "forth"), one_in(2, [("PageUp", "PageDown"), ("ArrowLeft", "ArrowRight")]))
 def test_a_clicker_goes_through_the_steps_then_the_answer_and_then_to_the_next_page(lecturer, back, forth):
     def press(key):
         page.keyboard.press(key)

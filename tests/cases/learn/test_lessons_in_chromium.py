@@ -23,12 +23,14 @@ def test_each_lab_is_lost_and_won_on_a_narrow_screen():
         assert student.page.inner_text("main").count("lab won") == len(LABS)
 
 
+@pytest.mark.long
 def test_free_play_saved_runs_and_code():
     with served_lessons() as server, student_at(server.address) as student:
         student.plays()
         student.programs()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("is_one", [True, False], ids=["one choice", "several"])
 def test_check_without_a_choice_does_not_give_the_answer_away(is_one):
     """Where no choice may be the right answer, the student says so with a choice of its own."""
@@ -45,6 +47,7 @@ def test_check_without_a_choice_does_not_give_the_answer_away(is_one):
         student.looks(f"chosen-{is_one}")
 
 
+@pytest.mark.long
 def test_a_second_click_on_grade_is_not_lost_and_a_listing_can_be_copied():
     with served_lessons() as server, student_at(server.address) as student:
         page, held = student.page, []
@@ -86,6 +89,7 @@ def at_the_front_page(*, by_keys=False):
         yield student, runs_until
 
 
+@pytest.mark.long
 def test_the_group_on_the_front_page_shows_a_handover_by_itself_and_starts_again():
     with at_the_front_page() as (student, runs_until):
         runs_until("crashed", "A")
@@ -141,6 +145,7 @@ def test_the_page_of_a_trace_plays_it_and_obeys_the_keys(vsync, tmp_path):
 NEXT_STEP = "async () => { await viewer.step(+1); return document.getAnimations().length; }"
 
 
+@pytest.mark.long
 def test_a_long_run_shows_acknowledgements_on_request_and_names_stay_text(vsync, tmp_path):
     assert vsync("simulate", "--seed", "3", "--sites", "3", "--processes", "3", "-o", tmp_path / "run.jsonl") == 0
     assert vsync("show", tmp_path / "run.jsonl", "--packets", "-o", tmp_path / "run.html") == 0
@@ -161,6 +166,7 @@ def test_a_long_run_shows_acknowledgements_on_request_and_names_stay_text(vsync,
         assert page.locator("img").count() == 0
 
 
+@pytest.mark.long
 def test_a_line_of_the_explanation_leads_to_its_event_from_any_group(vsync, tmp_path):
     """The arrow keys go on stepping from there."""
     views = [{"group": group, "view": {"id": 1, "members": ["a", "b"]}} for group in ("first", "second")]

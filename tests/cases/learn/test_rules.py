@@ -155,6 +155,7 @@ def test_the_server_explains_a_change_that_is_no_tla():
     assert answer["sentence"].startswith("Line 3: ")
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_an_error_in_evaluating_a_rule_is_one_sentence_with_its_line():
     rule, _ = rule_and_results("04-causal")
@@ -262,6 +263,7 @@ def test_further_lines_of_a_model_add_to_its_configuration(tmp_path):
         written_model("MCCbcast_IgnoresCauses\nINVARIENT FIFO", models, tmp_path)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_search_that_does_not_end_gives_no_verdict_and_says_what_to_look_for():
     """The joiner never gets into a view, so one view follows the other without end. This model does not cut that."""
@@ -306,6 +308,7 @@ def test_a_state_that_the_unchanged_rule_does_not_reach_is_not_recorded(tmp_path
         recording_of(Lesson.of(tmp_path))
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_verdict_names_the_guarantee_that_is_explained_below_it():
     rule, _ = rule_and_results("04-causal")
@@ -315,6 +318,7 @@ def test_a_verdict_names_the_guarantee_that_is_explained_below_it():
     assert "also violates NoDuplication" in found["sentence"]
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_suggested_change_that_tlc_cannot_read_is_not_recorded(tmp_path):
     keys = "> rule: Cbcast!Deliverable\n> model: MCCbcast_IgnoresSender\n> try: m.time[r] <= delivered[r] => TRU (("
@@ -378,6 +382,7 @@ def test_the_page_shows_the_verdict_of_the_latest_check() -> None:
     assert verdict_after(SLOW_CHECK_THEN_SUGGESTION) == "Violated."
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_warning_of_tlc_is_shown():
     """Here an EXCEPT is outside the domain of its function."""

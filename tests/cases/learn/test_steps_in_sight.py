@@ -149,6 +149,7 @@ def test_two_runs_side_by_side_fit_a_projector(places):
             assert page.evaluate(f"() => {{ {_VISIT} return {cut_off}; }}") == [], place
 
 
+@pytest.mark.long
 def test_four_processes_are_in_sight_on_a_small_projector():
     """With Large, nothing covers their names in the history. Side by side, their cards can be read."""
     hidden = "all(wanted).filter(each => !isInSight(each)).map(each => each.parentElement.textContent)"
@@ -198,6 +199,7 @@ def test_a_counterexample_and_its_verdict_are_in_sight_on_a_projector(places):
     assert missed == []
 
 
+@pytest.mark.long
 @pytest.mark.browser
 @pytest.mark.sockets
 def test_two_runs_fit_a_projector_and_the_buttons_of_a_phone_cover_nothing():

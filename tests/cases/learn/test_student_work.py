@@ -68,6 +68,7 @@ def test_several_servers_create_and_write_one_file_at_once(tmp_path):
     assert work.updated({}) == dict.fromkeys(keys, "text")
 
 
+@pytest.mark.long
 @in_chromium
 def test_all_work_is_there_after_a_restart_of_the_server(tmp_path):
     """That is so in another browser, too. The tab of the old server says that it cannot save."""
@@ -107,6 +108,7 @@ def test_all_work_is_there_after_a_restart_of_the_server(tmp_path):
         assert "whenever vsync learn starts" in s.page.request.get(f"http://{server.hosts[0]}/old/").text()
 
 
+@pytest.mark.long
 @in_chromium
 @pytest.mark.parametrize("size", [(1280, 800), (375, 660)], ids=["laptop", "phone"])
 def test_a_slip_of_the_hand_does_no_harm(size):
@@ -135,6 +137,7 @@ def test_a_slip_of_the_hand_does_no_harm(size):
         expect(page.locator("button[name=step]")).to_be_disabled()
 
 
+@pytest.mark.long
 @in_chromium
 def test_a_link_does_not_destroy_a_run_and_its_impossible_move_is_named():
     with served_lessons() as server, student_at(f"{server.address}#free") as student:
@@ -146,6 +149,7 @@ def test_a_link_does_not_destroy_a_run_and_its_impossible_move_is_named():
         assert student.has_made() == MOVES[:2]
 
 
+@pytest.mark.long
 @in_chromium
 def test_a_verdict_goes_with_its_text_and_replaced_text_comes_back():
     with served_lessons() as server, student_at(f"{server.address}#4.7") as student:
@@ -169,6 +173,7 @@ def test_a_verdict_goes_with_its_text_and_replaced_text_comes_back():
         assert "It holds." not in page.inner_text("main")
 
 
+@pytest.mark.long
 @in_chromium
 def test_shrinking_leaves_the_moves_of_the_lab_alone():
     with served_lessons() as server, student_at(f"{server.address}#9.5") as student:
@@ -178,6 +183,7 @@ def test_shrinking_leaves_the_moves_of_the_lab_alone():
         student.sees("No move can be left out.", "#notice")
 
 
+@pytest.mark.long
 @in_chromium
 def test_the_plain_editor_indents_and_numbers_its_lines():
     with served_lessons() as server, student_at(f"{server.address}#1.1") as student:
@@ -230,6 +236,7 @@ def test_on_a_full_disk_a_reload_shows_the_saved_and_the_unsaved_work(tmp_path):
         assert other.updated({}) == {}
 
 
+@pytest.mark.long
 @in_chromium
 def test_work_stays_with_its_lesson_when_a_teacher_puts_another_before_it(tmp_path):
     work = StudentWork(path=tmp_path / "work")
@@ -243,6 +250,7 @@ def test_work_stays_with_its_lesson_when_a_teacher_puts_another_before_it(tmp_pa
             student.sees("You win")
 
 
+@pytest.mark.long
 @in_chromium
 def test_reset_can_be_undone_after_all_moves_have_been_taken_back():
     with served_lessons() as server, student_at(f"{server.address}#free") as student:
@@ -252,6 +260,7 @@ def test_reset_can_be_undone_after_all_moves_have_been_taken_back():
         assert student.has_made() == MOVES[:2]
 
 
+@pytest.mark.long
 @in_chromium
 def test_a_link_of_an_earlier_server_gives_its_run_if_the_advice_is_followed():
     with served_lessons() as server, student_at(f"{server.address}#free") as student:
@@ -270,6 +279,7 @@ def test_a_link_of_an_earlier_server_gives_its_run_if_the_advice_is_followed():
         assert student.has_made() == MOVES[:2]
 
 
+@pytest.mark.long
 @in_chromium
 def test_a_link_with_another_protocol_says_what_is_so():
     """Free play has only the right one. An unknown protocol is not the fault of a move."""
@@ -282,6 +292,7 @@ def test_a_link_with_another_protocol_says_what_is_so():
         assert "undefined" not in student.page.inner_text("main")
 
 
+@pytest.mark.long
 @in_chromium
 def test_a_suggested_change_does_not_wait_for_tlc_and_its_verdict_stays():
     with served_lessons() as server, student_at(f"{server.address}#4.7") as student:
@@ -297,6 +308,7 @@ def test_a_suggested_change_does_not_wait_for_tlc_and_its_verdict_stays():
         assert "Violated." in page.inner_text("#controls")
 
 
+@pytest.mark.long
 @in_chromium
 def test_the_editor_stays_in_sight_when_a_typo_is_deleted_and_the_verdict_comes_back():
     with served_lessons() as server, student_at(f"{server.address}#4.7") as student:
@@ -310,6 +322,7 @@ def test_the_editor_stays_in_sight_when_a_typo_is_deleted_and_the_verdict_comes_
         assert student.page.locator(".editor").bounding_box() == box
 
 
+@pytest.mark.long
 @in_chromium
 def test_the_warning_that_work_is_not_kept_covers_nothing(tmp_path):
     """It may stay for the whole lesson."""

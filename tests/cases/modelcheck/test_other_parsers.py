@@ -97,6 +97,7 @@ def test_nor_have_the_modules_that_a_proof_generates(name: str) -> None:
     assert [form for text in (write(PROOFS[name]), *wrappers) for form in ambiguous_in(without_comments(text))] == []
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_each_module_parses() -> None:
     """The parser reaches all modules from those that no other uses. A trace module of a user needs its log."""

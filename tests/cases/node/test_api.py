@@ -7,10 +7,11 @@ import pytest
 from models.api import experiments
 from models.api.deployment import RAISED_SECONDS_MAX
 from models.api.test_api import PublicApi
+from support.effort import sample
 from vsync import ProcessJoined, ProcessLeft
 
 
-@pytest.mark.parametrize("daemons", [False, True])
+@pytest.mark.parametrize("daemons", sample([False, True], True))
 def test_no_call_hides_an_exclusion_or_reports_it_twice(daemons):
     state = PublicApi()
     state.start(daemons=daemons)

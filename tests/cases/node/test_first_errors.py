@@ -5,6 +5,7 @@ import sys
 
 import pytest
 
+from support.effort import one_in
 from vsync.testing.local import free_addresses
 
 pytestmark = pytest.mark.sockets
@@ -36,14 +37,20 @@ def errors_of(mistake, tmp_path, *options, start=RUN):
 
 @pytest.mark.parametrize(
     ("mistake", "remedy"),
-    [
-        ("tools.Recovery(service)", "give the node a data directory"),
-        ("await tools.Client(node, 'til').call('add')", "there is no group 'til': check the name"),
-        ("tools.Replicated(service, 'total', Total())", "is an instance of Total: pass the class"),
-        ("async with node.join('cars', state=Total): pass", "pass an instance, Total()"),
-        ("tools.Map(service, 'prices', {})", "an instance of dict: pass the class"),
-        ("async with asyncio.TaskGroup() as g: g.create_task(tools.Client(node, 'til').call('add'))", "check the name"),
-    ],
+    one_in(
+        3,
+        [
+            ("tools.Recovery(service)", "give the node a data directory"),
+            ("await tools.Client(node, 'til').call('add')", "there is no group 'til': check the name"),
+            ("tools.Replicated(service, 'total', Total())", "is an instance of Total: pass the class"),
+            ("async with node.join('cars', state=Total): pass", "pass an instance, Total()"),
+            ("tools.Map(service, 'prices', {})", "an instance of dict: pass the class"),
+            (
+                "async with asyncio.TaskGroup() as g: g.create_task(tools.Client(node, 'til').call('add'))",
+                "check the name",
+            ),
+        ],
+    ),
 )
 def test_a_mistake_is_reported_in_one_line(mistake, remedy, tmp_path):
     (line,) = errors_of(mistake, tmp_path).splitlines()

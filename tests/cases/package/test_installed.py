@@ -102,6 +102,7 @@ def test_the_commands_of_the_readme_and_help_texts_run(installed: Path, tmp_path
     run_installed(installed, tmp_path, ("examples", "."), ("scenario", "handover", "-o", "run.jsonl"), *commands)
 
 
+@pytest.mark.long
 def test_nothing_needs_the_checkout(installed: Path, tmp_path: Path) -> None:
     """The specification, the state machines of the tests and the manual come with the package."""
     run_installed(installed, tmp_path, *WITHOUT_CHECKOUT)

@@ -10,6 +10,7 @@ from functools import partial
 import pytest
 
 from support import released_tools
+from support.effort import one_in
 from support.later_release import STEPS, add_step
 from vsync import tools
 from vsync.testing import simulate
@@ -61,13 +62,16 @@ def test_a_further_barrier_holds_up_no_later_read(recorded, monkeypatch):
 
 @pytest.mark.parametrize(
     ("old", "new"),
-    [
-        ("PRICE = 3", "PRICE = 3 + 1"),
-        ("ttl=1)", "ttl=1.0001)"),
-        ("timeout=4", "timeout=5"),
-        ('await notes.post("last", sale)', "pass"),
-        ("await mode.set(sale)", "await mode.set(sale); await mode.set(sale)"),
-    ],
+    one_in(
+        3,
+        [
+            ("PRICE = 3", "PRICE = 3 + 1"),
+            ("ttl=1)", "ttl=1.0001)"),
+            ("timeout=4", "timeout=5"),
+            ('await notes.post("last", sale)', "pass"),
+            ("await mode.set(sale)", "await mode.set(sale); await mode.set(sale)"),
+        ],
+    ),
 )
 def test_a_changed_application_is_noticed_among_other_steps(recorded, old, new, monkeypatch, tmp_path, vsync):
     add_step(monkeypatch, STEPS["together"])

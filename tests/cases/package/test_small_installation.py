@@ -108,6 +108,7 @@ def test_it_checks_and_explains_traces(small) -> None:
         assert "However" in output
 
 
+@pytest.mark.long
 def test_what_needs_java_or_z3_says_what_to_install(small) -> None:
     """Such a command exits with 2 and no traceback. Its help works."""
     trace = traces_directory() / "good" / "service" / "virtual_synchrony.jsonl"

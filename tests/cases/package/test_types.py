@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 import vsync
+from support.effort import one_in
 from support.type_checkers import mypy_errors, pyright_errors, surprises
 
 GUIDE = Path(__file__).parents[3] / "docs" / "guides" / "groups.md"
@@ -55,7 +56,7 @@ print(vsync.Nod)  # error
 """
 
 
-@pytest.mark.parametrize("errors", [mypy_errors, pyright_errors])
+@pytest.mark.parametrize("errors", one_in(2, [mypy_errors, pyright_errors]))
 def test_a_type_checker_reports_exactly_the_mistakes(errors, tmp_path: Path) -> None:
     """Each line marked as an error is reported. No other line is, and none of the manual's application."""
     blocks = re.findall(r"(?s)```python\n(.*?)```", GUIDE.read_text(encoding="utf-8"))

@@ -45,6 +45,7 @@ def test_configurations_are_drawn_from_the_seed_alone() -> None:
     assert {each.site_crashes for each in drawn} == {0, 1, 2, 3}
 
 
+@pytest.mark.long
 def test_a_campaign_does_not_depend_on_the_number_of_workers(keep: Path, tmp_path: Path) -> None:
     """One worker and two give the same report and the same samples."""
     reports = []
@@ -114,6 +115,7 @@ def test_a_planted_bug_is_found_named_and_kept(keep: Path, monkeypatch: pytest.M
     assert report.as_json()["failures"][0]["guarantees"]
 
 
+@pytest.mark.long
 def test_failures_fit_a_screen(vsync: CommandLine, keep: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Many failures are grouped, and the answer names a command that shows the shortest failing run."""
     monkeypatch.setattr(World, "_for_process", _forgetful(World._for_process))
@@ -142,6 +144,7 @@ def test_the_report_claims_only_what_was_done(vsync: CommandLine, keep: Path) ->
     assert "twice" not in vsync.out
 
 
+@pytest.mark.long
 def test_a_broken_assertion_fails_the_run_and_says_where(keep: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """An exception in a protocol fails the run, and the campaign continues."""
 

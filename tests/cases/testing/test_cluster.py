@@ -38,6 +38,7 @@ for daemons in (False, True) * 2:
 """
 
 
+@pytest.mark.long
 def test_a_seed_gives_one_run_with_task_groups_and_any_hash_seed():
     """The traces are the same within a process, and in processes with different hashes of strings."""
     outputs = [
@@ -76,19 +77,22 @@ def members_after(fault, seconds: float = 8, **options) -> list[int]:
 
 @pytest.mark.parametrize(
     ("fault", "options", "left"),
-    [
-        (lambda cluster: cluster.pause(2), {}, [1, 3]),
-        (lambda cluster: cluster.cut(2, direction="in"), {}, [1, 3]),
-        (lambda cluster: cluster.cut(2, direction="out"), {}, [1, 3]),
-        (lambda cluster: cluster.cut_link(2, 3), {}, [1, 2]),
-        (lambda cluster: cluster.partition([1, 2], [1, 3]), {}, [1, 2]),
-        (lambda cluster: cluster.partition([1], [4], reject=True), {"nodes": 5}, [2, 3, 5]),
-        (lambda cluster: cluster.crash(2, only="application"), {"daemons": True}, [1, 3]),
-        (lambda cluster: cluster.crash(2, only="daemon"), {"daemons": True}, [1, 3]),
-        (lambda cluster: cluster.crash(2, power=False), {"daemons": True}, [1, 3]),
-        (lambda cluster: cluster.pause(2, only="daemon"), {"daemons": True}, [1, 3]),
-        (lambda cluster: cluster.pause(2, only="application"), {"daemons": True}, [1, 2, 3]),
-    ],
+    effort.one_in(
+        3,
+        [
+            (lambda cluster: cluster.pause(2), {}, [1, 3]),
+            (lambda cluster: cluster.cut(2, direction="in"), {}, [1, 3]),
+            (lambda cluster: cluster.cut(2, direction="out"), {}, [1, 3]),
+            (lambda cluster: cluster.cut_link(2, 3), {}, [1, 2]),
+            (lambda cluster: cluster.partition([1, 2], [1, 3]), {}, [1, 2]),
+            (lambda cluster: cluster.partition([1], [4], reject=True), {"nodes": 5}, [2, 3, 5]),
+            (lambda cluster: cluster.crash(2, only="application"), {"daemons": True}, [1, 3]),
+            (lambda cluster: cluster.crash(2, only="daemon"), {"daemons": True}, [1, 3]),
+            (lambda cluster: cluster.crash(2, power=False), {"daemons": True}, [1, 3]),
+            (lambda cluster: cluster.pause(2, only="daemon"), {"daemons": True}, [1, 3]),
+            (lambda cluster: cluster.pause(2, only="application"), {"daemons": True}, [1, 2, 3]),
+        ],
+    ),
 )
 def test_a_fault_removes_its_victims_until_it_ends(fault, options, left):
     """Each fault hits the nodes that it names, and the cluster recovers from it."""

@@ -4,6 +4,7 @@ import pytest
 from hypothesis import strategies as st
 
 from models.testing.test_nodes_machine import Till
+from support.effort import one_in
 from vsync import InputError
 from vsync.testing.nodes_machine import FAULTS, Draws, NodesMachine
 
@@ -53,7 +54,7 @@ class RestoredTill(Till):
         self.acknowledged = saved
 
 
-@pytest.mark.parametrize(("daemons", "everywhere"), [(False, False), (True, True)])
+@pytest.mark.parametrize(("daemons", "everywhere"), one_in(2, [(False, False), (True, True)]))
 def test_a_restore_goes_back_to_the_last_backup_that_succeeded(daemons: bool, everywhere: bool) -> None:
     with type("Machine", (RestoredTill,), {"daemons": daemons})() as state:
         state.sell()

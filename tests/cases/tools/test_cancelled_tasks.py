@@ -6,6 +6,7 @@ import contextlib
 import pytest
 
 import vsync
+from support.effort import one_in
 from vsync import tools
 from vsync.node.client import joining
 from vsync.node.host.waiters import time_limit
@@ -122,7 +123,7 @@ def test_main_is_restarted_although_a_task_group_has_failed_in_it(loses):
 
 
 @pytest.mark.parametrize("loses", ["its membership", "a key"])
-@pytest.mark.parametrize(("error", "runs"), [(OSError, 2), (TimeoutError, 2), (asyncio.CancelledError, 1)])
+@pytest.mark.parametrize(("error", "runs"), one_in(2, [(OSError, 2), (TimeoutError, 2), (asyncio.CancelledError, 1)]))
 @pytest.mark.parametrize("has_stack", [False, True])
 def test_main_is_restarted_while_it_handles_any_error_but_a_cancellation(loses, error, runs, has_stack):
     async def fail():
@@ -223,7 +224,7 @@ def test_a_cancellation_wins_over_an_error_during_the_cleanup_of_an_exit_stack()
         asyncio.run(main())
 
 
-@pytest.mark.parametrize("cleanup", ["none", "raises", "times out"])
+@pytest.mark.parametrize("cleanup", one_in(2, ["none", "raises", "times out"]))
 @pytest.mark.parametrize("waits", ["itself", "for gather"])
 def test_main_is_restarted_if_it_loses_a_key_while_it_handles_the_loss_of_a_lock(waits, cleanup):
     def work():

@@ -6,6 +6,7 @@ from itertools import pairwise
 import pytest
 
 import vsync
+from support.effort import sample
 from vsync import tools
 from vsync.testing import Cluster, simulate
 
@@ -117,7 +118,7 @@ def test_a_leader_rides_out_blips_that_put_its_member_on_probation() -> None:
     assert (runner.deregistered, runner.starts) == ([], 3)
 
 
-@pytest.mark.parametrize("are_members", [False, True])
+@pytest.mark.parametrize("are_members", sample([False, True], True))
 def test_a_rolling_deployment_pauses_the_leader_for_at_most_two_seconds(are_members: bool) -> None:
     runner = Runner(are_members=are_members)
 

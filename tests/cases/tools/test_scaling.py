@@ -10,6 +10,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from support.effort import one_in
 from vsync import tools
 from vsync.node.client import outbox
 from vsync.testing import simulate
@@ -170,19 +171,22 @@ def costs_of(work, counts=(15, 150), **named) -> list[int]:
 
 @pytest.mark.parametrize(
     "work",
-    [
-        waiters_for_a_key,
-        keys_of_a_transaction,
-        waiters_for_a_semaphore,
-        semaphores_that_are_held,
-        upgrades_of_a_key,
-        concurrent_children,
-        children_on_one_key,
-        children_that_abort,
-        children_of_two_transactions_on_one_key,
-        calls_of_the_node,
-        waiters_for_topics,
-    ],
+    one_in(
+        6,
+        [
+            waiters_for_a_key,
+            keys_of_a_transaction,
+            waiters_for_a_semaphore,
+            semaphores_that_are_held,
+            upgrades_of_a_key,
+            concurrent_children,
+            children_on_one_key,
+            children_that_abort,
+            children_of_two_transactions_on_one_key,
+            calls_of_the_node,
+            waiters_for_topics,
+        ],
+    ),
 )
 def test_ten_times_as_many_cost_at_most_twelve_times_as_much(work) -> None:
     """On one member."""
@@ -190,6 +194,7 @@ def test_ten_times_as_many_cost_at_most_twelve_times_as_much(work) -> None:
     assert 5 * few < many <= 12 * few
 
 
+@pytest.mark.long
 def test_the_work_of_a_node_for_a_process_does_not_grow_with_the_other_processes() -> None:
     """Each is a client, and waits for the same lock. The lines of all layers count."""
 
@@ -466,21 +471,24 @@ async def processes_that_crash(kit, count: int) -> None:
 
 @pytest.mark.parametrize(
     "work",
-    [
-        small_scans,
-        pages_of_a_scan,
-        topics_of_a_board,
-        reads_beside_postings,
-        cancelled_requests,
-        children_of_a_holder,
-        releases_beside_holders,
-        releases_for_tasks_that_have_ended,
-        separate_deadlocks,
-        observers_of_elections,
-        sessions_of_a_process,
-        clients_that_fail,
-        processes_that_crash,
-    ],
+    one_in(
+        5,
+        [
+            small_scans,
+            pages_of_a_scan,
+            topics_of_a_board,
+            reads_beside_postings,
+            cancelled_requests,
+            children_of_a_holder,
+            releases_beside_holders,
+            releases_for_tasks_that_have_ended,
+            separate_deadlocks,
+            observers_of_elections,
+            sessions_of_a_process,
+            clients_that_fail,
+            processes_that_crash,
+        ],
+    ),
 )
 def test_no_function_does_quadratic_work(work) -> None:
     """In a sum over all functions, a small quadratic part would show only at sizes that take too long for a test."""

@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from support.effort import one_in
 from support.type_checkers import mypy_errors, pyright_errors, surprises
 from vsync import tools
 
@@ -130,7 +131,7 @@ async def values(node: vsync.Node, service: tools.Service) -> None:
 """
 
 
-@pytest.mark.parametrize("errors", [mypy_errors, pyright_errors])
+@pytest.mark.parametrize("errors", one_in(2, [mypy_errors, pyright_errors]))
 def test_a_type_checker_reports_exactly_the_mistakes(errors, tmp_path: Path) -> None:
     """Each line that is marked as an error is reported, and no other."""
     (tmp_path / "program.py").write_text(PROGRAM, encoding="utf-8")

@@ -36,6 +36,7 @@ def calls(error):
     return "\n".join(error.__notes__).count("state.add(")
 
 
+@pytest.mark.long
 def test_the_first_failure_is_told_before_the_run_is_shrunk():
     said = []
     with pytest.raises(Broken, match="the sum is 181") as raised:
@@ -116,6 +117,7 @@ def test_an_endless_run_is_a_failure(monkeypatch):
         searching.search(Spinning, first=0, runs=5, say=lambda text: None)
 
 
+@pytest.mark.long
 def test_pytest_shows_the_first_failure_although_it_captures_output(tmp_path):
     """The test is killed when it begins to shrink, so pytest cannot have printed this in its summary."""
     (tmp_path / "test_failing.py").write_text(

@@ -146,6 +146,7 @@ def test_a_failing_run_is_shrunk(name: str, tmp_path: Path) -> None:
         assert main(["replay", str(run.write(tmp_path / "run.jsonl", has_failed=True))]) == 1
 
 
+@pytest.mark.long
 def test_a_failure_of_an_experiment_is_shrunk_and_repeated(tmp_path: Path) -> None:
     """The moves alone do not show it, so the saved run names the experiment."""
     with pytest.MonkeyPatch.context() as patch:
@@ -180,6 +181,7 @@ def test_the_shrinking_ends_when_its_time_is_over(monkeypatch: pytest.MonkeyPatc
     assert len(run.made) == len(found.made)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_the_report_leads_with_the_wrong_step(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """The harm and the moves follow. There is no program, since the rules alone would not repeat the run."""

@@ -16,6 +16,7 @@ import pytest
 from hypothesis.reporting import with_reporter
 from hypothesis.stateful import rule
 
+from support.effort import one_in
 from support.paths import ROOT
 from support.programs import SIGKILL
 from vsync import tools
@@ -209,11 +210,14 @@ def test_that_comes_later():
 
 @pytest.mark.parametrize(
     ("test", "number", "exit_code", "repeat"),
-    [
-        ("machine", signal.SIGTERM, -signal.SIGTERM, "state.count()"),
-        ("search", signal.SIGINT, pytest.ExitCode.INTERRUPTED, "schedule=[("),
-        ("search", SIGKILL, -SIGKILL, "schedule=[("),
-    ],
+    one_in(
+        3,
+        [
+            ("machine", signal.SIGTERM, -signal.SIGTERM, "state.count()"),
+            ("search", signal.SIGINT, pytest.ExitCode.INTERRUPTED, "schedule=[("),
+            ("search", SIGKILL, -SIGKILL, "schedule=[("),
+        ],
+    ),
 )
 def test_a_signal_ends_pytest_but_loses_nothing(test: str, number: int, exit_code: int, repeat: str) -> None:
     """What is shown gets past pytest's capture."""

@@ -50,7 +50,7 @@ def test_lost_lines_excuse_exactly_what_they_explain(tmp_path: Path) -> None:
 
     The checker may take the lines before the first view of a log as lost. In the gate, no other run holds.
     """
-    outcomes = {seed: outcome(tmp_path / "t.jsonl", seed) for seed in effort.seeds(60, 1500)}
+    outcomes = {seed: outcome(tmp_path / "t.jsonl", seed) for seed in effort.seeds(30, 1500)}
     counts = Counter(outcomes.values())
     assert [seed for seed, each in outcomes.items() if each == "explained, but violated"] == []
     holding = [seed for seed, each in outcomes.items() if each == "unexplained, but holds"]

@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.go, pytest.mark.filterwarnings("ignore:these moves did
 BUGS = {str(bug): bug for bug in read_bugs("open")}
 BUGS |= {f"held-out-{number}": bug for number, bug in enumerate(read_bugs("held-out"), 1)}
 
-ONE_FOR_EACH_RULE = {bug.breaks: name for name, bug in reversed(BUGS.items())}
+ONE_FOR_EACH_PROGRAM = {bug.program: name for name, bug in reversed(BUGS.items())}
 
 
 @pytest.fixture(scope="module")
@@ -35,7 +35,7 @@ def executable(tmp_path_factory):
     return built
 
 
-@pytest.mark.parametrize("name", effort.sample(BUGS, *ONE_FOR_EACH_RULE.values()))
+@pytest.mark.parametrize("name", effort.sample(BUGS, *ONE_FOR_EACH_PROGRAM.values()))
 def test_a_scripted_run_shows_the_bug(executable, name):
     """The run of a bug violates its rule with the bug, and passes without it."""
     bug = BUGS[name]

@@ -106,6 +106,7 @@ def test_tlc_accepts_good_traces() -> None:
     assert [verdict for verdict in results["over links"] if verdict.unchecked] == []
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_tlc_rejects_other_traces_at_their_line() -> None:
     """Stored ones, simulated ones in which a variable was changed, and ones that name a view that never existed."""
@@ -183,6 +184,7 @@ def test_steps_that_no_trace_module_knows_are_counted() -> None:
     assert check_protocol_with_tlc([[line, line]]) == [ProtocolResult(accepted=True, steps=0, unchecked=2)]
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_step_that_cannot_be_evaluated_spoils_no_other_trace(tmp_path: Path) -> None:
     """A step that lacks an argument is reported of its own trace; the others are checked."""
@@ -212,6 +214,7 @@ def test_a_missing_argument_is_named_with_its_line(tmp_path: Path) -> None:
         assert _missing_argument(tmp_path / "trace") == problem
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_prefix_may_end_between_the_two_lines_of_a_crash() -> None:
     """But a run that continues must have both."""

@@ -59,6 +59,7 @@ def test_a_flush_is_shown_from_its_beginning_to_its_end(vsync, tmp_path: Path, s
     assert [captions[step] for step in steps_that_say(playback, name, "flushing")] == [f"{name} begins to flush."]
 
 
+@pytest.mark.long
 def test_the_crash_of_a_site_outside_the_group_is_shown_with_its_packets(vsync, tmp_path: Path) -> None:
     options = ["--seed", "3", "--groups", "1", "--clients", "0", "--multicasts", "6"]
     vsync("simulate", *options, "-o", trace := tmp_path / "run.jsonl")

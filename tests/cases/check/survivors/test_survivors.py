@@ -230,6 +230,7 @@ def test_the_prefilter_hides_no_conflict(unfinished_traces):
     assert seen == RULES
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_tlc_finds_the_same_conflicts(unfinished_traces):
     """Each formula of Survivors is false of some trace."""

@@ -44,6 +44,7 @@ class Nodes(LocalCluster):
         return self.printed[1, "has"]
 
 
+@pytest.mark.long
 @pytest.mark.sockets
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork and SIGKILL")
 def test_killed_commands_leave_nothing_half_written_and_no_acknowledged_update_is_lost(tmp_path) -> None:

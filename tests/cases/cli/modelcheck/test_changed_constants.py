@@ -5,6 +5,7 @@ import shlex
 import pytest
 
 from support.command_line import unwrapped
+from support.effort import one_in
 from support.paths import ROOT
 
 
@@ -25,12 +26,15 @@ def define(spec, lines):
 @pytest.mark.java
 @pytest.mark.parametrize(
     ("name", "limit", "code", "verdict"),
-    [
-        ("CounterSmall", 3, 1, "violates Small"),
-        ("CounterLarge", 4, 1, "violates Small"),
-        ("CounterLarge", 1, 0, "holds in all 2 states"),
-        ("Counter.tla CounterSmall.cfg", 3, 1, "violates Small"),
-    ],
+    one_in(
+        4,
+        [
+            ("CounterSmall", 3, 1, "violates Small"),
+            ("CounterLarge", 4, 1, "violates Small"),
+            ("CounterLarge", 1, 0, "holds in all 2 states"),
+            ("Counter.tla CounterSmall.cfg", 3, 1, "violates Small"),
+        ],
+    ),
 )
 def test_the_exit_code_is_the_verdict_whatever_the_table_expects(vsync, spec, monkeypatch, name, limit, code, verdict):
     """No file changes, and the report has the new bound."""
@@ -43,6 +47,7 @@ def test_the_exit_code_is_the_verdict_whatever_the_table_expects(vsync, spec, mo
     assert contents(spec) == before
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_bundled_model_becomes_the_users_own_and_the_suggested_command_repeats_it(vsync):
     constants = ("--constant", "MaxCrashes=2", "--constant", "Talkers = {p1, p2}")
@@ -104,6 +109,7 @@ def test_a_misspelt_constant_is_not_exported(vsync, spec, monkeypatch, name):
     assert not (spec / "plain").exists()
 
 
+@pytest.mark.long
 def test_the_name_of_a_module_is_refused(vsync, tmp_path):
     options = ("--constant", "MaxMulticasts=1", "--export", tmp_path)
     assert vsync("models", "Service", *options) == 2
@@ -148,6 +154,7 @@ def test_what_does_not_change_exactly_one_model_is_refused(vsync, spec, monkeypa
     assert message in unwrapped(vsync.err)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_counterexample_shows_its_bounds_also_in_its_files(vsync, tmp_path):
     assert vsync("models", "MCFlush_ForwardsNothing", "--counterexamples", tmp_path) == 0

@@ -9,7 +9,7 @@ import pytest
 from distributed import LocalCluster
 
 from support.command_line import CommandLine
-from support.effort import sample
+from support.effort import one_in, sample
 from vsync.cli.modelcheck import verify, verify_steps
 from vsync.cli.simulation import campaigns
 from vsync.files.locate import spec_directory
@@ -28,6 +28,7 @@ def edit(path: Path, old: str, new: str) -> None:
     path.write_text(path.read_text().replace(old, new))
 
 
+@pytest.mark.long
 def test_only_ones_own_results_for_the_same_text_are_resumed(
     vsync: CommandLine, spec: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -55,6 +56,7 @@ def test_only_ones_own_results_for_the_same_text_are_resumed(
     assert resumed(1) == [True, True]
 
 
+@pytest.mark.long
 def test_a_result_is_resumed_after_its_new_counts_were_pinned(vsync: CommandLine, spec: Path) -> None:
     """And it is then as expected."""
     words = ("models", "CounterSmall", "--resume", "--spec-directory", spec, "--json")
@@ -103,6 +105,7 @@ def test_a_pass_after_an_edit_ends_with_what_has_not_run(
         assert "VERIFIED" not in vsync.out
 
 
+@pytest.mark.long
 def test_an_edited_checkout_is_not_ignored_in_silence(
     vsync: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -115,6 +118,7 @@ def test_an_edited_checkout_is_not_ignored_in_silence(
     assert "is not being read. To check it, add --spec-directory .." in vsync.err
 
 
+@pytest.mark.long
 @pytest.mark.sockets
 def test_a_cluster_gives_the_same_results(vsync: CommandLine, spec: Path) -> None:
     reports = []
@@ -125,6 +129,7 @@ def test_a_cluster_gives_the_same_results(vsync: CommandLine, spec: Path) -> Non
     assert reports[0] == reports[1]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "old", "new", "exit_code", "words"),
     [
@@ -145,6 +150,7 @@ def test_files_for_a_newer_tlc_work_or_say_why_not(
     assert words in vsync.out + vsync.err
 
 
+@pytest.mark.long
 def test_the_step_of_a_planted_bug_is_marked(vsync: CommandLine, spec: Path) -> None:
     """The replaced definition is used in each step, is wrong in one, and does its harm later."""
     edit(spec / "Counter.tla", "x + 1", "x + Step")
@@ -157,6 +163,7 @@ def test_the_step_of_a_planted_bug_is_marked(vsync: CommandLine, spec: Path) -> 
     assert "the correct module forbids this step" in vsync.json["found"][2]["told"]
 
 
+@pytest.mark.long
 def test_a_configuration_of_any_name_and_encoding_is_checked_with_its_module(vsync: CommandLine, spec: Path) -> None:
     """Here it is in UTF-16."""
     config = spec / "CounterSmall.cfg"
@@ -176,6 +183,7 @@ def test_a_configuration_may_have_any_extension(vsync, spec, monkeypatch, name) 
     assert f"vsync models Counter.tla {name} --variables" in vsync.out
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("limit", "rejection", "words"),
     [(3, "", "so the edit is refuted"), (1, "TLC rejects it", "the code no longer matches"), (1, "", "No model has")],
@@ -217,6 +225,7 @@ def test_the_last_line_names_an_edited_module_that_no_run_has_used(vsync, spec, 
     assert "The code was not compared with Migration." in vsync.out.splitlines()[-1]
 
 
+@pytest.mark.long
 def test_the_results_that_verify_saves_say_what_was_never_reached(
     vsync: CommandLine, spec: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -230,7 +239,9 @@ def test_the_results_that_verify_saves_say_what_was_never_reached(
     assert [(each["resumed"], each["never_reached"]) for each in vsync.json["models"]] == [(True, ["a crash"])]
 
 
-@pytest.mark.parametrize(("limit", "answer"), [(1, "No model has refuted the edit."), (3, "so the edit is refuted.")])
+@pytest.mark.parametrize(
+    ("limit", "answer"), one_in(2, [(1, "No model has refuted the edit."), (3, "so the edit is refuted.")])
+)
 def test_models_answers_whether_an_edit_is_refuted(vsync, spec, limit, answer) -> None:
     """New counts are told once, after the answer, and are no alarm."""
     (spec / "results.toml").touch()

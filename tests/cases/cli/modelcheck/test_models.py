@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from support.command_line import HEADER, VIEW, CommandLine, needs_proc, stop_in_the_middle, written
+from support.effort import one_in
 from vsync.cli.modelcheck.model_report import models_as_expected
 from vsync.files.locate import spec_directory
 from vsync.modelcheck.catalog.models import load_models
@@ -37,6 +38,7 @@ def test_a_module_selects_its_quick_models(vsync: CommandLine, spec: Path) -> No
     assert "Skipped 2 slow models. To include all: vsync models Counter --full --spec-directory" in vsync.out
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("columns", ["80", ""])
 def test_names_in_the_list_are_whole(vsync: CommandLine, monkeypatch: pytest.MonkeyPatch, columns: str) -> None:
     """Each name is listed unbroken, on a narrow screen and in a pipe."""
@@ -109,12 +111,15 @@ def test_the_summary_of_models_agrees_with_their_number(wrong: list[str], number
 @needs_proc
 @pytest.mark.parametrize(
     ("words", "child"),
-    [
-        (("models", "CounterEndless"), "tlc2.TLC"),
-        (("verify", "--runs", "1000000", "--cores", "2"), "spawn_main"),
-    ],
+    one_in(
+        2,
+        [
+            (("models", "CounterEndless"), "tlc2.TLC"),
+            (("verify", "--runs", "1000000", "--cores", "2"), "spawn_main"),
+        ],
+    ),
 )
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+@pytest.mark.parametrize("number", one_in(2, [signal.SIGINT, signal.SIGTERM]))
 def test_a_command_that_is_stopped_leaves_nothing(
     spec: Path, tmp_path: Path, words: tuple[str, ...], child: str, number: signal.Signals
 ) -> None:

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from support.command_line import CommandLine
+from support.effort import one_in
 from vsync.files.locate import spec_directory, spec_file
 
 SMALL = """
@@ -54,17 +55,20 @@ def test_a_module_that_hides_a_bundled_one_is_named_if_parsing_fails(vsync: Comm
 @pytest.mark.java
 @pytest.mark.parametrize(
     ("old", "new", "words"),
-    [
-        ("EXTENDS VSTypes", "EXTENDS VSTipes", "cannot find the module VSTipes, which Small uses"),
-        ("x = 0 /\\", "x = 0 /\\ (", "line 7, column 1 of module Small"),
-        ("EXTENDS VSTypes, Naturals", "EXTENDS MCFlush\nOpen == (", "line 5, column 1 of module Small"),
-        ("x < 2 /\\", "y < 2 /\\", "Unknown operator: `y'"),
-        ("x = 0 /\\", "x = <<>> /\\", "specification cannot be evaluated"),
-        ("VARIABLE x", "VARIABLES x, y", "the initial predicate does not assign y"),
-        ("x' = x + 1", "TRUE", "the action Step (line 5 of module Small) does not assign x"),
-        ("x < 2 /\\", "x' < 2 /\\", "x is read before it is assigned, in line 5, column 9 of module Small"),
-        ("Spec ==", "Specification ==", "Small.cfg: configuration is wrong"),
-    ],
+    one_in(
+        9,
+        [
+            ("EXTENDS VSTypes", "EXTENDS VSTipes", "cannot find the module VSTipes, which Small uses"),
+            ("x = 0 /\\", "x = 0 /\\ (", "line 7, column 1 of module Small"),
+            ("EXTENDS VSTypes, Naturals", "EXTENDS MCFlush\nOpen == (", "line 5, column 1 of module Small"),
+            ("x < 2 /\\", "y < 2 /\\", "Unknown operator: `y'"),
+            ("x = 0 /\\", "x = <<>> /\\", "specification cannot be evaluated"),
+            ("VARIABLE x", "VARIABLES x, y", "the initial predicate does not assign y"),
+            ("x' = x + 1", "TRUE", "the action Step (line 5 of module Small) does not assign x"),
+            ("x < 2 /\\", "x' < 2 /\\", "x is read before it is assigned, in line 5, column 9 of module Small"),
+            ("Spec ==", "Specification ==", "Small.cfg: configuration is wrong"),
+        ],
+    ),
 )
 def test_a_mistake_in_a_model_is_reported_with_its_location(
     vsync: CommandLine, my: Path, old: str, new: str, words: str
@@ -76,6 +80,7 @@ def test_a_mistake_in_a_model_is_reported_with_its_location(
     assert len(vsync.err.strip().splitlines()) <= 2 + len(words) // 80
 
 
+@pytest.mark.long
 def test_a_module_without_a_configuration_names_the_models_that_check_it(vsync: CommandLine) -> None:
     assert vsync("models", spec_file("Service.tla")) == 2
     assert "MCService," in vsync.err
@@ -84,6 +89,7 @@ def test_a_module_without_a_configuration_names_the_models_that_check_it(vsync: 
     assert re.search(r"is read by models of other modules, for example: vsync models MC\w+\n", vsync.err)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_the_advice_on_other_constants_works(vsync: CommandLine, tmp_path: Path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)

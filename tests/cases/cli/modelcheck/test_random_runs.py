@@ -20,6 +20,7 @@ def add_to_the_first_table(spec, lines):
     table.write_text(table.read_text().replace('note = "up to 2"', f'note = "up to 2"\n{lines}'))
 
 
+@pytest.mark.long
 @pytest.mark.java
 @pytest.mark.parametrize("name", ["CounterLarge", "Counter.tla CounterLarge.cfg"])
 def test_runs_find_a_violation_only_within_their_steps(vsync, name):
@@ -48,6 +49,7 @@ def test_what_no_option_changes_stays_as_in_the_table(vsync, spec, name, options
     assert f"-simulate {settings}" in unwrapped(vsync.out)
 
 
+@pytest.mark.long
 @pytest.mark.java
 @pytest.mark.parametrize(("keys", "code"), [("", 1), ("deadlock = false", 0)])
 def test_a_named_file_obeys_the_key_deadlock_of_its_table(vsync, spec, keys, code):
@@ -79,6 +81,7 @@ def test_runs_are_for_one_model(vsync):
     assert "--runs changes one model, not 2" in vsync.err
 
 
+@pytest.mark.long
 @pytest.mark.java
 @pytest.mark.parametrize(
     ("words", "line"),

@@ -5,6 +5,7 @@ import pytest
 from support.command_line import unwrapped
 
 
+@pytest.mark.long
 @pytest.mark.java
 @pytest.mark.parametrize(
     ("size", "message"),
@@ -25,6 +26,7 @@ def test_a_word_in_place_of_a_number_is_named(vsync, spec):
     assert "TLC takes seven for a model value" in unwrapped(vsync.err)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_module_in_the_parent_folder_needs_the_option_that_the_refusal_names(vsync, spec):
     (spec / "small").mkdir()

@@ -103,6 +103,7 @@ def test_a_value_that_nests_too_deeply_stays_text() -> None:
     assert read_state(f"/\\ x = {deep}\n/\\ y = <<<<1>>>>") == {"x": deep, "y": ((1,),)}
 
 
+@pytest.mark.long
 def test_a_file_of_the_users_is_not_taken_for_the_configuration(vsync: CommandLine, tmp_path: Path) -> None:
     """TLC runs in the model's folder, and gets a copy of the configuration under this name."""
     (tmp_path / "model.cfg").write_text("INIT Init NEXT Reset")

@@ -98,6 +98,7 @@ def test_a_list_pins_nothing(vsync: CommandLine, spec: Path) -> None:
     assert "--list cannot be combined with --pin" in vsync.err
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_files_that_were_not_read_are_named(vsync: CommandLine, spec: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """An edited module that only a slow model uses, and a configuration without a table."""
@@ -121,6 +122,7 @@ def test_files_that_were_not_read_are_named(vsync: CommandLine, spec: Path, monk
     assert "VSTypes.tla is edited" in vsync.out
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_the_distributed_mode_does_not_skip_the_cases_to_reach(vsync: CommandLine, spec: Path) -> None:
     """It cannot watch for them, so it is used only if the record shows that they are reached."""
@@ -209,6 +211,7 @@ def test_an_edit_that_no_model_reads_does_not_pass_as_unchanged(vsync: CommandLi
     assert vsync("models", "--changed", "--spec-directory", spec) == 2
 
 
+@pytest.mark.long
 @pytest.mark.java
 @pytest.mark.parametrize(("check", "code"), [('Assert(x = 0, "too far")', 1), ('x = 0 \\/ x = "too far"', 2)])
 def test_a_failed_assertion_is_told_as_a_violation_but_no_other_error(
@@ -225,6 +228,7 @@ def test_a_failed_assertion_is_told_as_a_violation_but_no_other_error(
         assert ("violate" in told) is (code == 1)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_violation_without_a_run_says_so_and_is_not_as_expected(vsync: CommandLine, tmp_path: Path) -> None:
     """The assertion fails while TLC computes the initial states."""

@@ -208,6 +208,7 @@ def test_minimise_does_not_overwrite_its_input(vsync):
     assert "would overwrite" in vsync.err
 
 
+@pytest.mark.long
 @pytest.mark.skipif(not hasattr(os, "openpty"), reason="this system has no pseudo-terminals")
 def test_the_debugger_opens_in_the_handler_of_each_matching_message():
     lines, *_ = commands_in(report_of("service"))

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from support.effort import sample
+from support.effort import one_in, sample
 from support.pictures import cards_at, having, history_in, playbacks_in, steps_in, text_of, words
 from vsync import Trace, tools
 from vsync.check.explanations.explain import Explanation
@@ -258,7 +258,7 @@ def test_a_part_may_begin_or_end_within_a_step(vsync, tmp_path, option, events):
     assert steps[0 if option == "--from" else -1] == (1, "gamma multicasts hello to group chat. gamma delivers hello.")
 
 
-@pytest.mark.parametrize("source", ["recordings", "journals", "scenario", "trace without moves"])
+@pytest.mark.parametrize("source", one_in(2, ["recordings", "journals", "scenario", "trace without moves"]))
 def test_a_page_has_only_the_steps_with_the_words(vsync, logs, tmp_path, source):
     """They keep their numbers, and `--step` is not needed. If there are none, the page says so."""
     page, run, words = tmp_path / "run.html", logs / source, "delivers"

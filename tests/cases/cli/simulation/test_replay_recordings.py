@@ -239,6 +239,7 @@ def test_a_full_disk_keeps_the_whole_lines_and_shows(tmp_path, room) -> None:
         assert ([line for _, line in reader.objects()], reader.truncated) == ([{"a": 1}][: room // 8], True)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_tlc_follows_the_derived_steps(vsync, logs, tmp_path) -> None:
     """Up to the view that follows the crash."""

@@ -11,6 +11,7 @@ from xml.etree import ElementTree
 import pytest
 
 from support.command_line import unwrapped
+from support.effort import one_in
 from support.pictures import text_of
 from vsync import tools
 from vsync.check.narration.steps import Told, ToldStep
@@ -98,7 +99,7 @@ def test_a_missing_trace_is_answered_with_the_command_that_makes_one(vsync, tmp_
         assert vsync(command, "run.jsonl") == 0
 
 
-@pytest.mark.parametrize("links", [[], ["--links"]])
+@pytest.mark.parametrize("links", one_in(2, [[], ["--links"]]))
 def test_each_packet_of_a_simulation_has_its_kind(vsync, tmp_path, links):
     """Also if the sites talk over links, where a datagram may bring several packets or none."""
     assert vsync("simulate", "--seed", "5", *links, "-o", tmp_path / "run.jsonl") == 0

@@ -55,6 +55,7 @@ def test_an_option_about_links_implies_them(vsync: CommandLine, tmp_path: Path) 
     assert "--service-only cannot be combined with --all-steps" in vsync.err
 
 
+@pytest.mark.long
 def test_whole_nodes_ignore_service_only_with_a_warning(vsync: CommandLine, tmp_path: Path) -> None:
     """Releases accepted the two options together, so the run is made."""
     assert vsync("simulate", "--seed", "3", "--nodes", "--service-only", "-o", tmp_path / "3.jsonl") == 0
@@ -62,6 +63,7 @@ def test_whole_nodes_ignore_service_only_with_a_warning(vsync: CommandLine, tmp_
     assert (tmp_path / "3.jsonl").is_file()
 
 
+@pytest.mark.long
 def test_on_a_terminal_a_simulation_writes_a_file(tmp_path: Path) -> None:
     """On a terminal the trace goes to a file, which replaces only earlier runs."""
     trace = tmp_path / "run.jsonl"
@@ -195,6 +197,7 @@ def test_no_replay_is_suggested_for_a_trace_without_moves(vsync: CommandLine, tm
     assert "vsync replay" not in vsync.out
 
 
+@pytest.mark.long
 def test_an_option_with_the_value_zero_is_not_ignored_silently(vsync: CommandLine, tmp_path: Path) -> None:
     """Whole nodes may crash in spite of it."""
     assert vsync("simulate", "--seed", "3", "--nodes", "--site-crashes", "0", "-o", tmp_path / "3.jsonl") == 2

@@ -6,16 +6,20 @@ import re
 import pytest
 
 from support.command_line import CommandLine
+from support.effort import one_in
 from vsync.learn.examples.twenty.relation import Query, read_file
 
 
 @pytest.mark.parametrize(
     ("step", "question", "members"),
-    [
-        (1, "*price >9000", [0]),
-        (2, "*price >9000", [0, 1, 2, 3, 4]),
-        (4, "make =Ford", [4]),
-    ],
+    one_in(
+        3,
+        [
+            (1, "*price >9000", [0]),
+            (2, "*price >9000", [0, 1, 2, 3, 4]),
+            (4, "make =Ford", [4]),
+        ],
+    ),
 )
 def test_twenty_says_who_answered_for_which_rows(
     vsync: CommandLine, step: int, question: str, members: list[int]
@@ -46,6 +50,7 @@ def test_an_option_of_another_demo_is_refused(vsync: CommandLine) -> None:
     assert vsync.err == "vsync: --step applies only to 'vsync demo twenty'\n"
 
 
+@pytest.mark.long
 def test_fab_explains_itself_and_counts_the_coats(vsync: CommandLine) -> None:
     """The output says what must hold before it says that it did."""
     assert vsync("demo", "fab") == 0

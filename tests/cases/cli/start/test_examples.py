@@ -27,6 +27,7 @@ def run_tests(folder: Path) -> "subprocess.CompletedProcess[str]":
     return subprocess.run(words, cwd=folder, env=environment, capture_output=True, encoding="utf-8", check=False)
 
 
+@pytest.mark.long
 def test_the_application_is_right_as_long_as_bookings_are_ordered(folder: Path) -> None:
     """The tests of the application pass, and fail after the change that the page proposes."""
     assert "2 passed" in run_tests(folder).stdout
@@ -71,6 +72,7 @@ def test_the_error_for_a_missing_sample_says_how_to_get_it(
     assert ("run `vsync examples DIR`" in unwrapped(vsync.out + vsync.err)) == ("service" in words[1])
 
 
+@pytest.mark.long
 def test_the_worked_applications_hold_and_their_mistakes_are_found(folder: Path) -> None:
     """They run in the folder that they are written to."""
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "test_worked.py"]

@@ -153,6 +153,7 @@ def test_standard_input_is_a_trace(vsync: CommandLine, monkeypatch: pytest.Monke
     assert vsync.out.startswith("standard input: violated: FIFO")
 
 
+@pytest.mark.long
 def test_the_report_on_a_bad_trace_fits_a_screen(screen: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
     """First comes the verdict, then the explanation, then a command that shows it."""
     monkeypatch.chdir(TRACES)
@@ -192,6 +193,7 @@ def test_long_names_are_not_cut(screen: CommandLine, tmp_path: Path) -> None:
         assert rows(screen.out) <= ROWS, screen.out
 
 
+@pytest.mark.long
 def test_each_failing_file_has_a_line(screen: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
     """Each failing file has a line, on a screen as many as fit; one line covers all others."""
     assert screen("check", TRACES / "bad" / "fifo", TRACES / "good") == 1
@@ -275,6 +277,7 @@ def test_options_about_tlc_are_refused_without_it(vsync: CommandLine) -> None:
         assert vsync.err.startswith(f"vsync: {option} requires --spec")
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_step_that_the_specification_forbids_is_named(vsync: CommandLine, tmp_path: Path) -> None:
     """TLC checks protocol events, and names the line and the variable with a wrong value."""

@@ -64,6 +64,7 @@ def test_all_steps_of_a_folder_are_checked_and_counted(logs: Path, piece: int, c
     assert "logged services" not in absent
 
 
+@pytest.mark.long
 def test_each_entry_of_a_folder_that_holds_says_so(logs: Path, capsys) -> None:
     """Scripts ask each `judgement` whether it `holds`, also that of the files `*.steps`, which have no events."""
     (logs / "n.jsonl").write_text(WITHOUT_STEPS)
@@ -85,6 +86,7 @@ def test_a_changed_step_of_a_node_fails_its_folder(logs: Path, capsys) -> None:
     assert f"{file}:{place + 1}" in capsys.readouterr().out
 
 
+@pytest.mark.long
 def test_steps_that_cannot_be_checked_are_named_and_fail_nothing(tmp_path: Path, capsys) -> None:
     """Those of the lifecycle need the file of another node, which is missing. The trace beside them has no steps."""
     simulate(shop, nodes=2, directories=True, seconds=5, record=str(tmp_path / "all"))
@@ -130,11 +132,12 @@ def test_a_folder_that_was_carried_over_has_the_same_logs(logs: Path) -> None:
         assert [path.name for _, path in files] == ["n.jsonl", "n.jsonl.steps.gz", "other.jsonl", "other.jsonl.gz"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("kept", "cause", "reason"),
     [
         (0, "missing-logs", "the log of 2.1 is missing"),
-        pytest.param(60, "cut-off", "beyond the end of 2.1.jsonl", marks=pytest.mark.long),
+        (60, "cut-off", "beyond the end of 2.1.jsonl"),
     ],
 )
 def test_the_steps_before_a_log_is_lacking_are_credited(kept, cause, reason, tmp_path, monkeypatch, capsys) -> None:

@@ -89,6 +89,7 @@ def test_the_page_of_an_itf_file_cites_steps(vsync):
         assert playback["marked"][line] + 1 == int(number)
 
 
+@pytest.mark.long
 @pytest.mark.browser
 def test_the_chosen_group_is_drawn_when_the_reader_comes_back(vsync):
     from support.student import student_at

@@ -24,7 +24,7 @@ def statuses(vsync, status):
     return [stage["stage"] for stage in vsync.json["grades"][0]["stages"] if stage["status"] == status]
 
 
-@pytest.mark.parametrize("name", ASSIGNMENTS)
+@pytest.mark.parametrize("name", effort.sample(ASSIGNMENTS, "causal"))
 def test_the_right_solution_gets_all_points(name, vsync, tmp_path):
     write_solution(name, tmp_path / "ada")
     assert vsync("grade", name, "ada", "--json", "--seed", str(effort.seed()), "--unconfined") == 0, vsync.out
@@ -123,6 +123,7 @@ def test_a_typical_mistake_is_found_without_chance(name, mistake, test, tmp_path
     assert first_fixed_failure([sys.executable, "-S", str(tmp_path / "node.py")], test)
 
 
+@pytest.mark.long
 def test_a_missing_key_is_read_in_the_first_stage_and_the_trace_says_what_is_wrong(vsync, tmp_path):
     assert graded(vsync, tmp_path, "store", "fails_on_a_missing_key", 1) == 1
     assert vsync("show", "grade-report/stage-1/run.jsonl") == 1
@@ -134,15 +135,16 @@ def test_endless_retransmission_costs_points(vsync, tmp_path):
     assert "must be silent" in vsync.out
 
 
-@pytest.mark.parametrize(("name", "mistake", "stage"), [
+@pytest.mark.parametrize(("name", "mistake", "stage"), effort.one_in(3, [
     ("causal", "looks_at_held_messages_once", 2),
     ("flush", "drops_requests_during_the_change", 2),
     ("store", "repeats_updates_blindly", 4),
-])  # fmt: skip
+]))  # fmt: skip
 def test_a_stage_does_not_fail_for_a_mistake_of_a_later_one(name, mistake, stage, vsync, tmp_path):
     assert graded(vsync, tmp_path, name, mistake, stage) == 0
 
 
+@pytest.mark.long
 def test_servers_share_no_variables(vsync, tmp_path):
     """Data in a class attribute works, as it would in separate processes."""
     shared = [("    def __init__(self):\n        self.values = {}\n", "    values = {}\n\n    def __init__(self):\n")]

@@ -14,6 +14,7 @@ import attrs
 import pytest
 
 from support.command_line import CommandLine, is_running, needs_proc
+from support.effort import one_in
 from support.programs import require_program
 from vsync.conform import protocol
 from vsync.conform.moves import Multicast, Scenario
@@ -107,6 +108,7 @@ def test_a_build_that_hangs_is_ended_with_its_children(vsync, tmp_path):
     assert not is_running(int(Path("pid").read_text()))
 
 
+@pytest.mark.long
 @needs_proc
 def test_a_build_may_leave_a_job_in_the_background(vsync, tmp_path):
     """The job keeps the output of the build open, and has a process group of its own."""
@@ -125,7 +127,7 @@ def test_the_output_of_a_build_survives_a_redirection_to_dev_stderr(vsync):
     assert "giving up" in vsync.out
 
 
-@pytest.mark.parametrize("script", ["exec yes", "yes || exit"])
+@pytest.mark.parametrize("script", one_in(2, ["exec yes", "yes || exit"]))
 def test_a_build_that_floods_its_output_is_told_the_limit(vsync, script):
     write("run.sh")
     write("build.sh", script)
@@ -139,6 +141,7 @@ def test_a_store_that_takes_too_much_memory_fails(vsync):
     assert "but the limit is 250 MiB" in vsync.out
 
 
+@pytest.mark.long
 def test_a_node_may_use_the_memory_that_the_teacher_allows(vsync):
     """That is more than the default limit of `vsync conform`."""
     write("node.py", "import sys, time\nsys.stdin.readline()\ndata = b'x' * (1100 << 20)\ntime.sleep(0.6)\nsys.exit(7)")
@@ -161,6 +164,7 @@ def test_submissions_are_found_in_all_their_forms(tmp_path, monkeypatch):
     assert not Path("copies/node.py").exists()
 
 
+@pytest.mark.long
 @pytest.mark.skipif(sys.platform != "linux", reason="other systems refuse such names")
 def test_names_that_are_not_utf8_are_graded(vsync):
     """That holds for a student, for a file, and for the folder of the reports. No two students get one name."""
@@ -185,7 +189,7 @@ def test_names_in_a_zip_file_are_read_as_utf8_if_they_can_be(encoding, tmp_path)
 STARTER = files_for(ASSIGNMENTS["causal"], "python")["node.py"]
 
 
-@pytest.mark.parametrize(("is_inside", "name"), [(True, "node.py"), (False, "node.py"), (True, "mine.py")])
+@pytest.mark.parametrize(("is_inside", "name"), one_in(3, [(True, "node.py"), (False, "node.py"), (True, "mine.py")]))
 def test_the_command_in_a_report_repeats_the_run(is_inside, name, vsync, tmp_path, monkeypatch):
     """It works in the folder of the submission. A report that was made elsewhere says what to copy there."""
     write(f"ada/{name}", STARTER + "# mine\n" * (name != "node.py"))
@@ -481,13 +485,16 @@ def test_grading_again_removes_only_the_files_of_the_grader(vsync):
 
 @pytest.mark.parametrize(
     ("statement", "passes"),
-    [
-        ("sys.stdin.read()", False),
-        ("while True: say('n2', type='data')", False),
-        ("print('\\n' * 20_000)", True),
-        ("say(me, type='data', padding=' ' * 2_000_000)", True),
-        ("say('n2', type='data', padding=' ' * 20_000)", True),
-    ],
+    one_in(
+        3,
+        [
+            ("sys.stdin.read()", False),
+            ("while True: say('n2', type='data')", False),
+            ("print('\\n' * 20_000)", True),
+            ("say(me, type='data', padding=' ' * 2_000_000)", True),
+            ("say('n2', type='data', padding=' ' * 20_000)", True),
+        ],
+    ),
 )
 def test_an_extreme_run_excuses_traffic_but_no_hang(statement, passes, tmp_path, monkeypatch):
     """The limits on traffic are those of a step, a line and a run."""
@@ -567,6 +574,7 @@ def test_an_untouched_starter_is_not_built_with_a_solution_in_go(other, tmp_path
     assert program_of(tmp_path / "main.go").build[4:] == ("./links.go", "./main.go")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["src/node.py", "my work/mine.py"])
 def test_the_command_for_a_program_in_a_subfolder_works_where_it_is_shown(name, vsync):
     write("node.py", STARTER)

@@ -44,6 +44,7 @@ def test_a_failure_on_a_full_disk_gives_no_grade(vsync, monkeypatch):
     assert contents_of() == before
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("words", [("class", *OPTIONS), ("class/ada",)])
 def test_a_disk_that_fills_leaves_all_of_an_earlier_grading(words, vsync, monkeypatch):
     """It fills at the last file, when the other reports have been written."""
@@ -75,6 +76,7 @@ def test_grades_and_reports_stay_private(vsync):
     assert [stat.S_IMODE(file.stat().st_mode) for file in files] == [0o600, 0o600]
 
 
+@pytest.mark.long
 def test_a_run_of_the_user_is_not_taken_for_an_earlier_failure(vsync):
     """Its folder has the name of a stage, but no report beside it."""
     Path("out/stage-2").mkdir(parents=True)

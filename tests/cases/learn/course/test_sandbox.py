@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from support.command_line import unwrapped
+from support.effort import one_in
 from support.full_disk import contents_of
 from support.programs import require_program
 from vsync.learn.course import sandbox
@@ -135,6 +136,7 @@ def test_python_and_node_run_from_a_home_folder(monkeypatch):
     assert DECOY not in report_of("ada")
 
 
+@pytest.mark.long
 @pytest.mark.go
 def test_go_runs_from_a_home_folder_with_a_cache_for_each_submission(vsync, monkeypatch):
     """The cache has the standard library, and nothing that a classmate has put there."""
@@ -182,11 +184,14 @@ def test_a_command_that_only_the_sandbox_lacks_is_not_the_students_fault(vsync, 
 
 @pytest.mark.parametrize(
     ("script", "cause"),
-    [
-        (None, "bubblewrap is not installed"),
-        ("echo 'bwrap: No permissions' >&2; exit 1", "(bwrap: No permissions)"),
-        ("echo 'bwrap: loopback: Failed RTM_NEWADDR: Operation not permitted' >&2; exit 1", "AppArmor"),
-    ],
+    one_in(
+        3,
+        [
+            (None, "bubblewrap is not installed"),
+            ("echo 'bwrap: No permissions' >&2; exit 1", "(bwrap: No permissions)"),
+            ("echo 'bwrap: loopback: Failed RTM_NEWADDR: Operation not permitted' >&2; exit 1", "AppArmor"),
+        ],
+    ),
 )
 def test_without_a_sandbox_only_the_current_folder_is_graded_unless_the_teacher_insists(
     script, cause, vsync, monkeypatch

@@ -2,6 +2,7 @@
 
 import pytest
 
+from support.effort import one_in
 from support.solutions import write_solution
 
 HELPER = """
@@ -47,16 +48,18 @@ def assert_passes(changes, vsync, tmp_path):
     )
 
 
-@pytest.mark.parametrize("case", CHANGES)
+@pytest.mark.parametrize("case", one_in(6, CHANGES))
 def test_each_process_has_its_own_modules_under_their_real_names(case, vsync, tmp_path):
     assert_passes(CHANGES[case], vsync, tmp_path)
 
 
+@pytest.mark.long
 def test_the_time_limit_is_for_each_call(vsync, tmp_path):
     """The 22 calls of the first stage may take longer together."""
     assert_passes([("while True:", "while True:\n            await asyncio.sleep(1)")], vsync, tmp_path)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["mine.py", "Ada L. v2.py", "msgspec.py"])
 def test_a_store_may_have_any_name(name, vsync, tmp_path):
     """That need not be one that `import` accepts, and it hides no installed module."""

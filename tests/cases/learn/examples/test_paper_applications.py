@@ -11,16 +11,17 @@ import urllib.request
 
 import pytest
 
+from support.effort import one_in
 from vsync.cli import main
 from vsync.files.locate import examples_directory
 
 
-@pytest.mark.parametrize(("question", "answers"), [
+@pytest.mark.parametrize(("question", "answers"), one_in(2, [
     ("*price >9000", "no, sometimes, sometimes, sometimes, yes"),
     ("*color =red", "sometimes, no, no, no, no"),
     ("*make =Ford", "no, sometimes, no, no, sometimes"),
     ("price >9000", "sometimes"),
-])  # fmt: skip
+]))  # fmt: skip
 def test_twenty_questions_answers_as_in_the_paper(question: str, answers: str, capsys) -> None:
     """The replies are in the order of the ranks."""
     assert main(["demo", "twenty", "--step", "2", "--ask", question, "--json"]) == 0
@@ -42,6 +43,7 @@ def test_twenty_questions_is_shorter_than_the_paper_s() -> None:
     assert lines["front_end"] <= 150
 
 
+@pytest.mark.long
 @pytest.mark.sockets
 def test_the_page_of_the_floor_is_live() -> None:
     """Real processes ship the wafers, and the page comes to show that."""

@@ -7,17 +7,21 @@ import socket
 import pytest
 
 import vsync
+from support.effort import one_in
 from vsync.learn.examples import bank, chat, locks, seats
 from vsync.testing import ReplicasDiffer, search, simulate
 
 
 @pytest.mark.parametrize(
     ("mistake", "error", "message", "faults"),
-    [
-        (chat.hasty, ReplicasDiffer, "hi from", 0),
-        (locks.forgetful, AssertionError, "holds the printer forever", 1),
-        (bank.leaky, ReplicasDiffer, r'delivers \{"order": 1, "source"', 0),
-    ],
+    one_in(
+        3,
+        [
+            (chat.hasty, ReplicasDiffer, "hi from", 0),
+            (locks.forgetful, AssertionError, "holds the printer forever", 1),
+            (bank.leaky, ReplicasDiffer, r'delivers \{"order": 1, "source"', 0),
+        ],
+    ),
 )
 def test_each_mistake_is_found(mistake, error, message, faults, tmp_path, monkeypatch) -> None:
     """The reduced run has no more faults than the mistake needs."""

@@ -25,6 +25,7 @@ def replace(path: Path, old: str, new: str) -> None:
     path.write_text(text.replace(old, new), encoding="utf-8")
 
 
+@pytest.mark.long
 def test_a_module_that_ignores_its_order_records_is_stuck_and_the_picture_has_their_packets(
     folder: Path, vsync: CommandLine
 ) -> None:
@@ -52,6 +53,7 @@ def test_a_program_that_makes_other_choices_is_accepted(folder: Path, vsync: Com
     assert "DeliverLeftover" in vsync.out
 
 
+@pytest.mark.long
 def test_a_mistake_that_only_the_variables_show_is_rejected(folder: Path, vsync: CommandLine) -> None:
     """A node that keeps the order records of old views takes the right actions, and delivers the right messages."""
     replace(folder / "token_node.py", "self.records if x.view >= self.current}", "self.records}")
@@ -60,6 +62,7 @@ def test_a_mistake_that_only_the_variables_show_is_rejected(folder: Path, vsync:
     assert "The variable records differs" in unwrapped(vsync.out)
 
 
+@pytest.mark.long
 def test_a_flush_that_leaves_out_what_the_others_have_is_rejected(folder: Path, vsync: CommandLine) -> None:
     """Over FIFO links no variable shows that, but `Flush` is safe over any network only if it carries everything."""
     replace(

@@ -23,9 +23,9 @@ SOLVED = {
 PAIRS = [(problem, step) for problem in SOLVED for step in STEPS if step >= problem]
 
 
-@pytest.mark.parametrize(("problem", "step"), effort.sample(PAIRS, (3, 6), (2, 7), (3, 7), (4, 7), (6, 7)))
+@pytest.mark.parametrize(("problem", "step"), effort.sample(PAIRS, (3, 6), (6, 7)))
 def test_a_problem_stays_solved(problem, step):
-    """The gate also runs the tutorial, which plays each problem against its own step and the one before."""
+    """The tutorial plays each problem against its own step and the one before."""
     assert PROBLEMS[problem].play(STEPS[step], effort.seed()) == SOLVED[problem]
 
 

@@ -10,6 +10,7 @@ import sys
 import pytest
 
 from support import apalache_stand_in
+from support.effort import one_in
 from vsync.cli.modelcheck import apalache_models
 from vsync.modelcheck.apalache.apalache import EngineMissing, find_apalache
 
@@ -158,7 +159,8 @@ def test_a_transition_that_is_never_enabled_fails_only_an_assumed_start(check, v
 
 
 @pytest.mark.parametrize(
-    ("implies", "code"), [("Grows", 0), ("AlwaysShrinks", 1), ("ShrinksByFunction", 1), ("ShrinksBySymbol", 1)]
+    ("implies", "code"),
+    one_in(2, [("Grows", 0), ("AlwaysShrinks", 1), ("ShrinksByFunction", 1), ("ShrinksBySymbol", 1)]),
 )
 def test_a_property_with_a_prime_is_checked_on_the_steps(check, vsync, implies, code):
     """Without a step, Apalache would find no error in any of them."""
@@ -197,7 +199,7 @@ def test_a_property_without_a_prime_is_asked_without_a_step(check, vsync, tmp_pa
     assert "tuning" not in vsync.out
 
 
-@pytest.mark.parametrize("has_results", [True, False], ids=["results.toml", "table"])
+@pytest.mark.parametrize("has_results", one_in(4, [True, False]), ids=["results.toml", "table"])
 def test_a_pin_says_what_was_assumed(check, vsync, tmp_path, monkeypatch, has_results):
     """It stops saying so when a later pin has checked `start`."""
     monkeypatch.setenv("COLUMNS", "400")

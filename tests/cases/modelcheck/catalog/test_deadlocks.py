@@ -58,6 +58,7 @@ def test_the_names_are_those_of_the_modules_that_bundled_models_run():
     assert modules == names_of_bundled_models() & bundled_modules().keys()
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_the_report_on_a_deadlock_says_how_to_allow_runs_that_end(vsync, tmp_path):
     """Following that advice works."""
@@ -68,6 +69,7 @@ def test_the_report_on_a_deadlock_says_how_to_allow_runs_that_end(vsync, tmp_pat
     assert "Deadlocks were not checked" not in vsync.out
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_the_report_on_a_table_also_names_its_key(vsync, tmp_path):
     """A model with a base has no configuration to edit."""
@@ -76,6 +78,7 @@ def test_the_report_on_a_table_also_names_its_key(vsync, tmp_path):
     assert "or `deadlock = false` in its table" in " ".join(vsync.out.split())
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_model_with_a_bundled_name_says_that_it_lacks_the_check(vsync, tmp_path):
     """Its author has not chosen that."""

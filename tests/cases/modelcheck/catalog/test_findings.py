@@ -56,6 +56,7 @@ def clock(tmp_path: Path) -> Path:
     return tmp_path
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_what_is_found_is_reported_state_by_state(vsync: CommandLine, clock: Path) -> None:
     """Each state has the action that led to it, with its arguments, and only what that changed."""
@@ -75,6 +76,7 @@ def test_a_long_counterexample_is_shortened() -> None:
     assert shortened(lines[:150]) == lines[:150]
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_what_is_found_can_be_read_and_checked(vsync: CommandLine, tmp_path: Path, clock: Path) -> None:
     """`--counterexamples` writes each run; where processes see something, as a trace that the checkers know."""

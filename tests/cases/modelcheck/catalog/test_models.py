@@ -296,6 +296,7 @@ def test_models_are_run_and_reported(spec: Path) -> None:
     assert sorted(path.suffix for path in spec.iterdir()) == [".cfg", ".cfg", ".tla", ".toml"]
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_random_runs_find_what_lies_within_their_steps(spec: Path) -> None:
     """A model with `runs` is simulated: it ends although its states do not, and reaches only as far as `steps`."""
@@ -312,6 +313,7 @@ def test_random_runs_find_what_lies_within_their_steps(spec: Path) -> None:
     assert list(reached_in(enough.tlc.printed)) == ["FarInv"], "once in a run: a line for each state would be slow"
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_the_runs_that_reach_a_case_are_counted(spec: Path) -> None:
     """Each run counts once. A case that is reported again and again at the start of a run does not count more often."""

@@ -8,6 +8,7 @@ import attrs
 import pytest
 
 from support.command_line import CommandLine
+from support.effort import one_in
 from support.plain_tlc import another_jar
 from vsync.files.locate import spec_directory
 from vsync.modelcheck.catalog import remote, running
@@ -56,6 +57,7 @@ def said(vsync):
     return " ".join((vsync.out + vsync.err).split())
 
 
+@pytest.mark.long
 def test_the_report_names_the_bundled_tlc_and_its_repairs(vsync: CommandLine, tmp_path: Path) -> None:
     """It does so for a model that is named by its file, and for one in a table."""
     config = work(tmp_path, "INVARIANT Named", expects='verdict = "holds"\n')
@@ -83,13 +85,16 @@ def with_goal(folder, text, goal, constants):
 
 @pytest.mark.parametrize(
     ("goal", "replaced"),
-    [
-        (r"<>(\A p \in Workers \ Workers : p \in finished)", ""),
-        (r"[](\A p \in Workers \ Workers : <>(p \in finished))", ""),
-        (r"LET Serves(p) == (p \notin Broken) ~> (p \in finished) IN Serves(1) /\ Serves(2)", ""),
-        (r"IsIdle ~> (2 \in finished)", "IsIdle = FALSE"),
-        (r"IsIdle ~> (2 \in finished)", "IsIdle <- IsAlone"),
-    ],
+    one_in(
+        5,
+        [
+            (r"<>(\A p \in Workers \ Workers : p \in finished)", ""),
+            (r"[](\A p \in Workers \ Workers : <>(p \in finished))", ""),
+            (r"LET Serves(p) == (p \notin Broken) ~> (p \in finished) IN Serves(1) /\ Serves(2)", ""),
+            (r"IsIdle ~> (2 \in finished)", "IsIdle = FALSE"),
+            (r"IsIdle ~> (2 \in finished)", "IsIdle <- IsAlone"),
+        ],
+    ),
     ids=["empty", "empty around <>", "in a definition", "given a value", "replaced"],
 )
 def test_a_correct_property_with_a_constant_part_holds(vsync: CommandLine, tmp_path, goal, replaced) -> None:
@@ -128,6 +133,7 @@ Settles == <>[](x \in {1, 3} => [](x \in {0, 1}))
 """
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("where", ["file", "table", "cluster"])
 def test_a_real_violation_with_a_wrong_loop_stands(vsync: CommandLine, tmp_path, monkeypatch, where) -> None:
     """Its counterexample has a note."""
@@ -142,7 +148,7 @@ def test_a_real_violation_with_a_wrong_loop_stands(vsync: CommandLine, tmp_path,
         assert "TLC reports that Goal is violated, but its run does not show that" in said(vsync)
 
 
-@pytest.mark.parametrize("violated", ["BrokenFinish", "EvenBroken", "FairToAll"])
+@pytest.mark.parametrize("violated", one_in(3, ["BrokenFinish", "EvenBroken", "FairToAll"]))
 def test_a_real_violation_of_liveness_is_found(tmp_path: Path, violated) -> None:
     """That includes one with a condition on constants, and one of a fairness."""
     work(tmp_path, f"PROPERTY {violated}", expects='verdict = "holds"\n')
@@ -180,6 +186,7 @@ REALLY_VIOLATED = {
 }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("case", REALLY_VIOLATED)
 def test_a_real_violation_is_evaluated_as_tlc_has_searched(vsync: CommandLine, tmp_path: Path, case) -> None:
     """The evaluator takes the same next-state relation as TLC, and each CHOOSE gives the same element."""
@@ -191,6 +198,7 @@ def test_a_real_violation_is_evaluated_as_tlc_has_searched(vsync: CommandLine, t
     assert "Goal is violated. It says:" in said(vsync)
 
 
+@pytest.mark.long
 def test_the_module_with_the_cases_to_reach_counts_for_the_order_of_strings(vsync: CommandLine, tmp_path: Path) -> None:
     """TLC meets the name `b` in that module before the string "a" in the model, and so chooses "b"."""
     model = r"""
@@ -213,6 +221,7 @@ def test_a_loop_that_no_action_closes_is_a_flaw(tmp_path: Path) -> None:
     assert evaluated(config.with_suffix(".tla"), config, tlc).flaw.startswith("No action leads from the last state")
 
 
+@pytest.mark.long
 def test_the_verdict_of_another_tlc_stands_under_its_name(
     vsync: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -225,6 +234,7 @@ def test_the_verdict_of_another_tlc_stands_under_its_name(
     assert "repairs" not in said(vsync)
 
 
+@pytest.mark.long
 def test_a_loop_that_ends_by_stuttering_needs_no_action(tmp_path: Path) -> None:
     """The run is extended by its first state, from which a step that changes nothing leads back to that."""
     module, config = tmp_path / "Blink.tla", tmp_path / "Blink.cfg"
@@ -250,6 +260,7 @@ def test_a_model_that_ends_its_own_search_is_told_so(vsync: CommandLine, tmp_pat
     assert "memory" not in said(vsync)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", [".venv", "venv", ".tox/py"])
 def test_the_models_in_a_virtual_environment_are_not_the_projects(vsync: CommandLine, tmp_path: Path, name) -> None:
     """Nor are its modules and configurations. It is named unless they are installed. Other hidden folders count."""
@@ -268,6 +279,7 @@ def test_the_models_in_a_virtual_environment_are_not_the_projects(vsync: Command
     assert "is skipped" not in said(vsync)
 
 
+@pytest.mark.long
 def test_a_counterexample_shows_a_string_with_its_escapes(vsync: CommandLine, tmp_path: Path) -> None:
     """So it does in a comment's sentence, in the variables and in the argument."""
     string = r"a\tb\n\\n"

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from support.command_line import CommandLine
+from support.effort import one_in
 from vsync.errors import InputError
 from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.digests import model_digests, premise_digests
@@ -40,7 +41,7 @@ def unrecorded(models: tuple[Model, ...]) -> list[str]:
 
 
 @pytest.mark.java
-@pytest.mark.parametrize("mode", ["", "runs = 2\n"])
+@pytest.mark.parametrize("mode", one_in(2, ["", "runs = 2\n"]))
 def test_a_vacuous_model_is_not_as_expected(vsync: CommandLine, tmp_path: Path, mode: str) -> None:
     """And nothing is recorded, until its table gives up the claim. The report then says so."""
     assert vsync("models", "--pin", "--spec-directory", clock(tmp_path, "note", f"{mode}note"), "--json") == 1
@@ -52,6 +53,7 @@ def test_a_vacuous_model_is_not_as_expected(vsync: CommandLine, tmp_path: Path, 
     assert unrecorded(load_models(tmp_path)) == []
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_only_a_witness_is_recorded(tmp_path: Path) -> None:
     """One that the model's own random runs are too short for does not count."""

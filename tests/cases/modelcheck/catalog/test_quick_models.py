@@ -90,6 +90,7 @@ def test_an_edit_of_any_core_module_gets_the_killers_of_its_mutants() -> None:
         assert claims(module, chosen) == claims(module, MODELS), f"give a small model of {module} the key `spans`"
 
 
+@pytest.mark.long
 def test_without_an_edit_the_killers_run_too() -> None:
     """Most mutants of Flush are killed by models of Gbcast."""
     selection = Selection(spec_directory(), MODELS)

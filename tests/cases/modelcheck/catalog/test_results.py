@@ -40,6 +40,7 @@ def texts(folder: Path) -> dict[Path, str]:
     return {path: path.read_text() for path in folder.rglob("*.*")}
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_pinning_writes_the_results_and_no_other_file(vsync: CommandLine, spec: Path) -> None:
     """They are enforced from then on, also in a subfolder whose model has its base and its module further up."""

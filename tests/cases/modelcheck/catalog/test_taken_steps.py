@@ -55,6 +55,7 @@ def test_each_guarantee_is_checked_as_written_on_the_protocols(taken) -> None:
     assert "StateAtJoinInv" in invariants
 
 
+@pytest.mark.long
 @pytest.mark.record
 def test_a_claim_counts_only_with_its_record(tmp_path: Path) -> None:
     """After an edit of the scripts, the manual no longer claims the refinement of groups. A new action is seen."""

@@ -45,6 +45,7 @@ def said(vsync):
     return " ".join((vsync.out + vsync.err).split())
 
 
+@pytest.mark.long
 def test_the_cache_is_off_unless_the_option_turns_it_on(vsync, tmp_path):
     """Only then does the report speak of it, and it names a passage that exists."""
     config = draw(tmp_path)
@@ -55,6 +56,7 @@ def test_the_cache_is_off_unless_the_option_turns_it_on(vsync, tmp_path):
     assert "\n## Another TLC\n" in (docs_directory() / "reference/models.md").read_text()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("keys", "options"),
     [
@@ -96,6 +98,7 @@ def test_an_exported_command_follows_the_choice(vsync, tmp_path):
     assert NO_CACHE not in vsync.json["commands"][0]
 
 
+@pytest.mark.long
 def test_the_explanation_follows_the_choice(vsync, tmp_path):
     """Without the cache, it would blame `Once`. The command that it suggests keeps the option."""
     assert vsync("models", draw(tmp_path, "INVARIANT Stays"), "--cores", "1", "--tlc-cache") == 1
@@ -151,6 +154,7 @@ Full == stock[7] = 1
 """
 
 
+@pytest.mark.long
 def test_a_step_with_a_recursive_condition_is_explained(bundled_tlc, vsync, tmp_path):
     """Without a cache, the search for the action of that step would double its work with each shelf, and give up."""
     (tmp_path / "Shelves.tla").write_text(SHELVES)
@@ -159,6 +163,7 @@ def test_a_step_with_a_recursive_condition_is_explained(bundled_tlc, vsync, tmp_
     assert "A customer empties the shelf 7" in said(vsync)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("file", ["models.toml", "results.toml"])
 def test_a_pin_says_that_it_rests_on_the_cache_until_one_without_replaces_it(vsync, tmp_path, file):
     """The mark does not turn the cache on."""
@@ -179,6 +184,7 @@ def test_a_pin_says_that_it_rests_on_the_cache_until_one_without_replaces_it(vsy
     assert "pinned_with_tlc_cache" not in pin()
 
 
+@pytest.mark.long
 def test_a_result_with_the_cache_does_not_stand_for_one_without(vsync, tmp_path):
     """That holds for the pinned result and for the saved one."""
     draw(tmp_path)
@@ -192,6 +198,7 @@ def test_a_result_with_the_cache_does_not_stand_for_one_without(vsync, tmp_path)
     assert vsync.json["models"][0]["tlc_cache"] is False
 
 
+@pytest.mark.long
 def test_the_option_changes_nothing_for_the_bundled_tlc(bundled_tlc, vsync, tmp_path):
     """Its safe cache is always on. A table and a pin with the keys for the cache still open."""
     draw(tmp_path, keys="tlc_cache = true\npinned_with_tlc_cache = true")

@@ -73,6 +73,7 @@ def test_the_formulas_hold_in_random_runs(tmp_path: Path, inner, bounds, model, 
     assert not bug or result.violated == "MappedCausalOrder"
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_the_formulas_of_durability_hold_in_the_runs_of_the_tie(tmp_path: Path) -> None:
     """Those runs satisfy the assumptions, so they show that these can be met."""

@@ -54,6 +54,7 @@ def report(vsync, tmp_path):
     return check
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_protocol_on_the_flush_is_told_by_its_actions_and_its_cycle_by_deliveries(report):
     """One action has a choice in its guard and leaves all variables to helpers. The other assigns one itself."""
@@ -120,6 +121,7 @@ def test_a_guarantee_is_blamed_only_for_its_own_fault(tmp_path, module, failing,
     assert (from_trace(tmp_path / "run.jsonl", steps, "Mine", facts) is not None) == is_blamed
 
 
+@pytest.mark.long
 @pytest.mark.java
 @pytest.mark.parametrize(
     ("initial", "options", "first"),
@@ -139,6 +141,7 @@ Cheap == total < 18"""
     assert first in report(module, "INIT Init NEXT Next INVARIANT Cheap", *options)
 
 
+@pytest.mark.long
 @pytest.mark.java
 @pytest.mark.parametrize(("fairness", "is_missed"), [("", True), (r"/\ WF_n(Next)", False)])
 def test_a_run_that_stops_for_lack_of_fairness_says_so(report, fairness, is_missed):
@@ -149,6 +152,7 @@ Done == <>(n = 2)"""
     assert ("has no fairness condition" in report(module, "SPECIFICATION Spec PROPERTY Done")) == is_missed
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_set_that_tlc_writes_as_its_formula_is_told_so(report):
     module = """EXTENDS Naturals

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from support.command_line import CommandLine
+from support.effort import one_in
 from vsync.check.narration import Names
 from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.models import load_models
@@ -81,27 +82,30 @@ def words(vsync: CommandLine) -> str:
 @pytest.mark.java
 @pytest.mark.parametrize(
     ("formula", "sentences"),
-    [
-        (
-            "INVARIANT Safe",
-            [
-                "2 a is filled with 2 litres. 3 The valve is turned.",
-                "Safe is violated. It says: The valve is open only while all tanks are low.",
-                "However, it is not true that a has at most one litre (`level[a]` is 2 since step 2).",
-                "`level`: how many litres each tank has",
-            ],
-        ),
-        ("PROPERTY Gentle", ["- In step 2, `level'[a] <= level[a] + 1` is false: `level'[a]` is 2;"]),
-        (
-            "PROPERTY Filled",
-            [
-                "The valve is turned. Now all is as after step",
-                "After step 1, `level[a] = 0` holds",
-                "`level[a] > 0` must become true at step 1 or later, but steps",
-                "repeat forever. - However, after step",
-            ],
-        ),
-    ],
+    one_in(
+        3,
+        [
+            (
+                "INVARIANT Safe",
+                [
+                    "2 a is filled with 2 litres. 3 The valve is turned.",
+                    "Safe is violated. It says: The valve is open only while all tanks are low.",
+                    "However, it is not true that a has at most one litre (`level[a]` is 2 since step 2).",
+                    "`level`: how many litres each tank has",
+                ],
+            ),
+            ("PROPERTY Gentle", ["- In step 2, `level'[a] <= level[a] + 1` is false: `level'[a]` is 2;"]),
+            (
+                "PROPERTY Filled",
+                [
+                    "The valve is turned. Now all is as after step",
+                    "After step 1, `level[a] = 0` holds",
+                    "`level[a] > 0` must become true at step 1 or later, but steps",
+                    "repeat forever. - However, after step",
+                ],
+            ),
+        ],
+    ),
     ids=["invariant", "action property", "liveness"],
 )
 def test_a_model_of_ones_own_is_told_in_the_words_of_its_comments(
@@ -133,6 +137,7 @@ def test_a_deadlock_is_concluded_and_the_variables_come_with_an_option(vsync: Co
     assert "- No action is possible after the last step." in words(vsync)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_the_verdict_on_an_edited_specification_comes_before_the_counts(vsync: CommandLine, tmp_path: Path) -> None:
     """Nobody can crash in the copy. The guarantees hold, which says little, and the pinned count is out of date."""
@@ -147,6 +152,7 @@ def test_the_verdict_on_an_edited_specification_comes_before_the_counts(vsync: C
     assert "No model has refuted the edit, but MCFlushService is not as expected." in rest
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_neither_a_helpers_comment_nor_a_remark_tells_a_step(vsync: CommandLine, tmp_path: Path) -> None:
     """The action is found although the specification also has an assumption of the form `<>[][A]_vars`."""
@@ -156,6 +162,7 @@ def test_neither_a_helpers_comment_nor_a_remark_tells_a_step(vsync: CommandLine,
     assert " 2 Top(a): " in words(vsync)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_the_answer_on_several_models_comes_first(vsync: CommandLine, tmp_path: Path) -> None:
     """The violation that nobody has planted is in the first line, and in the first row of the table."""
@@ -408,6 +415,7 @@ def test_what_happens_to_a_packet_depends_on_who_takes_the_step(action: str, pac
     assert teller.step(Taken(label=action), before, after, ()) == [told]
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_script_with_numbered_processes_is_told_by_its_packets_and_events(vsync: CommandLine, tmp_path: Path) -> None:
     """TLC prints a function of 1..n as a sequence."""
@@ -433,6 +441,7 @@ def test_ordinals_are_english() -> None:
     assert [filled("n-th", {"n": n}) for n in ("1", "2", "4", "12", "23")] == ["1st", "2nd", "4th", "12th", "23rd"]
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_the_first_state_is_told_by_the_predicate_that_the_model_uses(vsync: CommandLine, tmp_path: Path) -> None:
     """A module may have several."""

@@ -43,6 +43,7 @@ def test_a_configuration_is_read_as_it_was_written(configuration: Configuration,
     assert without == Configuration(constants=configuration.constants, sections=rest)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_tlc_takes_the_word_of_a_section_for_a_name_in_the_same_places(tmp_path: Path) -> None:
     """A written configuration and the one generated from its content get the same verdict."""

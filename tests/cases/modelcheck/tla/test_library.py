@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from support.command_line import CommandLine
+from support.effort import one_in
 from support.plain_tlc import another_jar
 from vsync.errors import InputError
 from vsync.files.locate import module_folders
@@ -137,6 +138,7 @@ def test_a_model_is_checked_told_and_exported_with_a_library(vsync: CommandLine,
     assert (tmp_path / "exported" / "Bounds.tla").read_text() == text_of("Bounds", BOUNDS)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_text_that_tlc_cannot_enumerate_may_have_java(vsync: CommandLine, tmp_path: Path, monkeypatch) -> None:
     paths = "EXTENDS Sequences\nConnected == \\E p \\in Seq({1}) : p = <<1>>"
@@ -149,7 +151,7 @@ def test_a_text_that_tlc_cannot_enumerate_may_have_java(vsync: CommandLine, tmp_
 
 
 @pytest.mark.java
-@pytest.mark.parametrize("place", ["library", "my"])
+@pytest.mark.parametrize("place", one_in(2, ["library", "my"]))
 def test_a_placeholder_fails_only_when_it_is_evaluated(vsync: CommandLine, tmp_path: Path, monkeypatch, place) -> None:
     """Its text would make the model hold. It may lie in a library, or beside the model."""
     monkeypatch.setenv(SETTING, str(folder(tmp_path / "library")))

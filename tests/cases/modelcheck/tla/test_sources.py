@@ -45,6 +45,7 @@ def test_the_copy_is_checked_and_its_files_are_named(vsync: CommandLine, copy: P
     assert all(Path(each).is_relative_to(copy) and Path(each).is_file() for each in model["files"])
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_an_own_model_beside_a_copy_needs_the_option(vsync: CommandLine, copy: Path) -> None:
     """Without `--spec-directory` the edit would be ignored, so nothing is checked."""

@@ -9,6 +9,7 @@ import pytest
 from rich.console import Console
 
 from support.command_line import CommandLine
+from support.effort import one_in
 from vsync.cli.modelcheck import edit_verdict, model_report
 from vsync.modelcheck.catalog.claimed_steps import claimed_steps
 from vsync.modelcheck.catalog.findings import story_of
@@ -68,6 +69,7 @@ def test_a_warning_of_the_parser_is_kept(tmp_path: Path) -> None:
     assert "NotRedInv" in warning
 
 
+@pytest.mark.long
 @pytest.mark.java
 @pytest.mark.skipif(not can_share(), reason="needs JPype and the bundled TLC")
 def test_each_way_to_run_tlc_gives_the_same_warning(tmp_path: Path) -> None:
@@ -79,8 +81,8 @@ def test_each_way_to_run_tlc_gives_the_same_warning(tmp_path: Path) -> None:
 
 
 @pytest.mark.java
-@pytest.mark.parametrize("random", [None, RUNS])
-@pytest.mark.parametrize("constraint", ["CONSTRAINT NotRedInv", "ACTION_CONSTRAINT NotRedStep"])
+@pytest.mark.parametrize("random", one_in(2, [None, RUNS]))
+@pytest.mark.parametrize("constraint", one_in(2, ["CONSTRAINT NotRedInv", "ACTION_CONSTRAINT NotRedStep"]))
 def test_a_constraint_limits_what_is_shown(tmp_path: Path, constraint: str, random: RandomRuns | None) -> None:
     """The first and the last state within it are reached, but nothing beyond it."""
     cases = ["NotGreenInv", "NotAmberInv", "NotRedInv", "NotRedStep"]
@@ -105,6 +107,7 @@ def test_a_false_assumption_is_found_in_each_mode(tmp_path: Path) -> None:
     assert run_distributed(*files, workers=1, brief=True).verdict is TlcVerdict.ASSUMPTION
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_random_runs_check_the_start_of_a_refinement(tmp_path: Path) -> None:
     """The initial state is the counterexample."""
@@ -143,6 +146,7 @@ def test_a_temporal_operator_is_found_through_definitions_and_replacements(formu
     assert is_temporal("Claim", modules, {"NotAmberInv": "Spec"}) is expected
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_files_that_no_model_uses_are_named(vsync: CommandLine, tmp_path: Path) -> None:
     """An unread model fails the folder, but a lone module may be a proof. Files of other programs are not named."""
@@ -184,6 +188,7 @@ def test_the_line_of_a_module_does_not_count_a_model_without_formulas_as_holding
     assert "nothing to check" in shown(*model_report.of_modules([result]))
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_violation_on_the_way_to_a_case_refutes_the_guarantees(tmp_path: Path) -> None:
     """The model has no planted bug that would explain it."""
@@ -213,6 +218,7 @@ def test_a_theorem_that_is_not_counted_gets_a_warning(tmp_path: Path) -> None:
     assert "THEOREM Spec => []Inv" in warning
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_broken_file_does_not_cost_the_verdicts_on_the_others(vsync: CommandLine, tmp_path: Path) -> None:
     """The violation decides the exit code."""
@@ -224,6 +230,7 @@ def test_a_broken_file_does_not_cost_the_verdicts_on_the_others(vsync: CommandLi
     assert "Misspelt" in vsync.out
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_models_of_one_name_each_keep_their_counterexample(vsync: CommandLine, tmp_path: Path) -> None:
     """Many projects call each of their models MC."""
@@ -268,6 +275,7 @@ Wrong == []BelowTwo"""
     assert (result.violated, len(result.counterexample)) == ("Wrong", 3)
 
 
+@pytest.mark.long
 @pytest.mark.java
 @pytest.mark.sockets
 def test_each_mode_keeps_what_a_model_prints(tmp_path: Path) -> None:
@@ -277,6 +285,7 @@ def test_each_mode_keeps_what_a_model_prints(tmp_path: Path) -> None:
     assert run_distributed(*files, workers=1, brief=True).printed == ("1", "2")
 
 
+@pytest.mark.long
 @pytest.mark.java
 @pytest.mark.sockets
 def test_the_distributed_mode_reports_a_failed_assertion(tmp_path: Path) -> None:
@@ -286,6 +295,7 @@ def test_the_distributed_mode_reports_a_failed_assertion(tmp_path: Path) -> None
     assert ("too red" in result.message, len(result.counterexample)) == (True, 3)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_loop_that_no_action_closes_is_not_told_as_a_counterexample(tmp_path: Path) -> None:
     """The property holds, but the view takes red for green."""

@@ -132,6 +132,7 @@ def test_a_worker_that_comes_after_the_verdict_has_not_failed() -> None:
     cluster._check_workers()
 
 
+@pytest.mark.long
 @pytest.mark.java
 @pytest.mark.sockets
 def test_a_check_is_repeated_if_tlc_meets_its_null_pointer(models: Path, monkeypatch: pytest.MonkeyPatch) -> None:

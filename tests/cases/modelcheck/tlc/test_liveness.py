@@ -2,6 +2,8 @@
 
 import pytest
 
+from support.effort import one_in
+
 pytestmark = pytest.mark.java
 
 COUNT = r"""---- MODULE Count ----
@@ -53,7 +55,7 @@ def said(vsync):
     return " ".join(vsync.out.split())
 
 
-@pytest.mark.parametrize(("config", "code"), [("Passes PROPERTY Settles", 1), ("Serves PROPERTY Served", 0)])
+@pytest.mark.parametrize(("config", "code"), one_in(2, [("Passes PROPERTY Settles", 1), ("Serves PROPERTY Served", 0)]))
 def test_liveness_is_checked_without_the_symmetry(vsync, check, config, code):
     """Under it, TLC misses the first violation, and reports a second that is none."""
     assert check(f"{config} SYMMETRY Alike") == code
@@ -66,6 +68,7 @@ def test_a_property_of_safety_keeps_the_symmetry(vsync, check):
     assert vsync.json["models"][0]["states"] == 1
 
 
+@pytest.mark.long
 def test_constraints_that_leave_no_fair_run_give_no_verdict(vsync, check):
     """The report names what held, which includes a property of safety."""
     assert check("Grows CONSTRAINT Small INVARIANT Natural PROPERTIES Moves GetsNegative") == 2
@@ -82,6 +85,7 @@ def test_a_model_without_a_verdict_has_still_run(vsync, check, tmp_path):
     assert "with vsync's repairs" in said(vsync)
 
 
+@pytest.mark.long
 def test_no_verdict_is_not_pinned(vsync, check, tmp_path):
     """Here the constraint is about steps."""
     assert check("Grows ACTION_CONSTRAINT SmallStep PROPERTY GetsNegative", "--pin", "--json") == 2
@@ -93,13 +97,16 @@ def test_no_verdict_is_not_pinned(vsync, check, tmp_path):
 
 @pytest.mark.parametrize(
     ("config", "code", "verdict"),
-    [
-        ("Turns CONSTRAINT Small PROPERTY Returns", 0, "holds within its constraint, in all 3 states"),
-        ("Turns VIEW Same PROPERTY Returns", 0, "holds under its view, in all 3 states"),
-        ("Turns CONSTRAINT Small PROPERTY GetsNegative", 1, "violates GetsNegative"),
-        ("Turns CONSTRAINT Small PROPERTY Moves", 0, "holds in all 3 states"),
-        ("Grows CONSTRAINT Small INVARIANT BelowTwo PROPERTY GetsNegative", 1, "violates BelowTwo"),
-    ],
+    one_in(
+        5,
+        [
+            ("Turns CONSTRAINT Small PROPERTY Returns", 0, "holds within its constraint, in all 3 states"),
+            ("Turns VIEW Same PROPERTY Returns", 0, "holds under its view, in all 3 states"),
+            ("Turns CONSTRAINT Small PROPERTY GetsNegative", 1, "violates GetsNegative"),
+            ("Turns CONSTRAINT Small PROPERTY Moves", 0, "holds in all 3 states"),
+            ("Grows CONSTRAINT Small INVARIANT BelowTwo PROPERTY GetsNegative", 1, "violates BelowTwo"),
+        ],
+    ),
     ids=["constraint", "view", "violated", "no liveness", "another violation"],
 )
 def test_a_verdict_names_what_its_liveness_rests_on(vsync, check, config, code, verdict):
@@ -108,6 +115,7 @@ def test_a_verdict_names_what_its_liveness_rests_on(vsync, check, config, code, 
     assert f"Count {verdict}" in said(vsync)
 
 
+@pytest.mark.long
 def test_a_resumed_verdict_keeps_its_condition(vsync, check):
     """TLC's output is not saved."""
     assert check("Turns VIEW Same PROPERTY Returns", "--full") == 0
@@ -115,6 +123,7 @@ def test_a_resumed_verdict_keeps_its_condition(vsync, check):
     assert "holds under its view" in said(vsync)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("live", "expects"), [("Returns", '"holds"'), ("GetsNegative", '"violated"\nby = "GetsNegative"')]
 )
@@ -126,12 +135,14 @@ def test_random_runs_give_no_verdict_on_liveness(vsync, check, live, expects):
     assert "Check it in a full search" in said(vsync)
 
 
+@pytest.mark.long
 def test_random_runs_still_find_a_violation_of_safety(vsync, check):
     """It is that of a property, beside one of liveness."""
     assert check("Turns PROPERTIES GetsNegative NeverBack", keys='runs = 5\nverdict = "holds"') == 1
     assert "Count violates NeverBack" in said(vsync)
 
 
+@pytest.mark.long
 def test_each_of_several_files_says_what_held(vsync, check, tmp_path):
     """They are named by their configurations."""
     check("Grows CONSTRAINT Small INVARIANT Natural PROPERTY GetsNegative", "--list")

@@ -5,6 +5,7 @@ from typing import Any
 
 import pytest
 
+from support.effort import one_in
 from vsync.check.narration import Names
 from vsync.modelcheck.stories.value_words import ValueWords
 from vsync.modelcheck.tla.changes import describe_changes, describe_initial
@@ -62,7 +63,7 @@ def test_an_evaluation_error_names_the_wrong_value(tmp_path: Path, spec: str, va
 @pytest.mark.java
 @pytest.mark.parametrize(
     "options",
-    [{}, {"workers": 2}, {"random": RandomRuns(runs=1, steps=5, seed=1)}],
+    one_in(3, [{}, {"workers": 2}, {"random": RandomRuns(runs=1, steps=5, seed=1)}]),
     ids=["search", "workers", "random"],
 )
 def test_a_failed_assertion_is_a_violation_with_its_run(tmp_path: Path, options: dict[str, Any]) -> None:
@@ -129,6 +130,7 @@ def test_a_record_is_not_known_by_one_field_alone(record: str) -> None:
     assert "77" in ValueWords(Names({})).of_text(record)
 
 
+@pytest.mark.long
 @pytest.mark.java
 @pytest.mark.parametrize("constraint", ["", "CONSTRAINT NeverTwoInv"])
 def test_only_a_model_with_a_constraint_is_warned_of_one(tmp_path: Path, constraint: str) -> None:

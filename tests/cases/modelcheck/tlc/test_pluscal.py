@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from support.command_line import CommandLine
+from support.effort import one_in
 from vsync.modelcheck.tla.tla_source import outline
 from vsync.modelcheck.tlc.pluscal import stale_translations
 
@@ -30,7 +31,9 @@ def stated(checksum: str) -> str:
     return f'(chksum(pcal) = "{checksum}" /\\ chksum(tla) = "0")'
 
 
-@pytest.mark.parametrize("checksum", [OF_2020, stated(WITHOUT_COLUMNS), stated(WITH_COLUMNS), "", stated("")])
+@pytest.mark.parametrize(
+    "checksum", one_in(3, [OF_2020, stated(WITHOUT_COLUMNS), stated(WITH_COLUMNS), "", stated("")])
+)
 def test_an_unedited_algorithm_gets_no_warning(checksum: str) -> None:
     """Whichever version of the translator has written the checksum, if any. A comment is no edit."""
     text = MODULE.replace("CHECKSUM", checksum).replace("FALSE;", "FALSE; \\* dark")

@@ -57,6 +57,7 @@ def test_a_premise_that_the_runs_miss_is_named(clock: Path, monkeypatch: pytest.
     assert [each.name for each in without_witness(load_models(clock)[0], (), 100)] == ["Evening"]
 
 
+@pytest.mark.long
 def test_runs_that_are_never_reported_have_no_verdict(clock: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     lose_reports(monkeypatch, 100)
     with pytest.raises(EngineError, match="neither an error nor success"):

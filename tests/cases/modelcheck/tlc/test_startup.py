@@ -183,6 +183,7 @@ def test_the_first_command_does_not_wait_for_an_archive(folder, tmp_path):
     assert not archives_in(folder)
 
 
+@pytest.mark.long
 @pytest.mark.java
 @pytest.mark.parametrize("brief", [False, True])
 def test_java_and_jpype_take_the_repaired_classes_from_the_archive(folder, filled, tmp_path, brief):
@@ -201,6 +202,7 @@ def test_java_and_jpype_take_the_repaired_classes_from_the_archive(folder, fille
     assert " tlc2.TLC source: shared objects file" in done.stdout
 
 
+@pytest.mark.long
 @pytest.mark.java
 @pytest.mark.parametrize("damage", [None, "truncated", "many flipped bytes"])
 def test_tlc_gives_the_same_verdict_with_a_damaged_cache(folder, filled, tmp_path, damage):
@@ -211,6 +213,7 @@ def test_tlc_gives_the_same_verdict_with_a_damaged_cache(folder, filled, tmp_pat
     assert bool(archives_in(folder)) == (damage is None)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_tlc_runs_if_the_cache_cannot_be_written_and_no_archive_is_made_in_vain(folder, tmp_path, monkeypatch):
     (tmp_path / "home/.cache").write_text("a file, since root can write any folder")
@@ -220,6 +223,7 @@ def test_tlc_runs_if_the_cache_cannot_be_written_and_no_archive_is_made_in_vain(
     check(tmp_path, brief=True)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_other_repairs_do_not_get_the_stale_classes(folder, filled, tmp_path, monkeypatch):
     shutil.copytree(filled, folder)
@@ -308,6 +312,7 @@ def test_nothing_is_left_of_a_command_that_is_killed_while_it_makes_the_archive(
     assert not archives_in(folder)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_model_that_holds_loads_no_module_that_it_does_not_need(tmp_path):
     """These would take a third of the command's time."""

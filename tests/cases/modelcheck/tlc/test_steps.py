@@ -43,6 +43,7 @@ Works == light # 3
 """
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_actions_are_found_through_choices_instances_combinators_and_replacements(
     vsync: CommandLine, tmp_path: Path

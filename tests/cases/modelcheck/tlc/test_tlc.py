@@ -16,6 +16,7 @@ from typing import Any
 import psutil
 import pytest
 
+from support.effort import one_in
 from vsync.errors import EngineError, EngineStopped, EngineTimeout, InputError
 from vsync.files import locate
 from vsync.modelcheck.tla.configurations import Listed, read_config
@@ -151,6 +152,7 @@ def test_an_invariant_is_named_with_the_behaviour_that_violates_it(spec: Path) -
     assert result.loops_to is None
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_an_invariant_may_fail_in_the_initial_state(spec: Path) -> None:
     """An initial state that violates an invariant is reported like any other state."""
@@ -175,6 +177,7 @@ def test_a_refinement_is_named_although_tlc_gives_only_a_place(spec: Path) -> No
     assert "Steady" in result.message
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_of_several_temporal_properties_the_violated_one_is_found(spec: Path) -> None:
     """TLC does not name temporal properties, so they are checked one by one to find the violated one.
@@ -195,6 +198,7 @@ def test_a_behaviour_may_stutter_forever(spec: Path) -> None:
     assert (len(result.counterexample), result.loops_to) == (1, 1)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_deadlock_is_an_error_only_on_request(spec: Path) -> None:
     """A state without successors is DEADLOCK if that is checked; the coverage shows what was evaluated."""
@@ -236,7 +240,7 @@ ERRORS = {
 
 
 @pytest.mark.java
-@pytest.mark.parametrize("case", ERRORS)
+@pytest.mark.parametrize("case", one_in(6, ERRORS))
 def test_an_error_in_the_specification_has_its_own_verdict(spec: Path, scratch: Path, case: str) -> None:
     """Each kind of error has its own verdict and says what TLC said; none of them counts as a violation."""
     module, configuration, verdict, words = ERRORS[case]

@@ -152,6 +152,7 @@ def test_correct_runs_are_accepted() -> None:
     assert {(each.reason, each.unchecked, each.lacks) for each in check_protocol_with_tlc(runs)} == {("", 0, ())}
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_uniform_abcast_in_a_plain_batch_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
     """Each step is allowed, and each event agrees with its step. Only the request shows the mistake."""
@@ -167,6 +168,7 @@ def test_a_uniform_abcast_in_a_plain_batch_is_rejected(monkeypatch: pytest.Monke
     assert "Python: vsync.site.batching.BatchingQueue.take_batch" in result.explanation
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_changed_request_or_event_is_rejected_although_the_steps_stay() -> None:
     """A delivery, a view, a multicast or a flush is deleted, added or moved, or a request has other arguments."""
@@ -209,6 +211,7 @@ async def chat(node: Any) -> None:
         await asyncio.sleep(5)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_nodes_record_their_boundary_too() -> None:
     """A line that is moved keeps its clock, which must not put it back."""
@@ -235,6 +238,7 @@ def test_a_trace_without_calls_is_replayed_exactly() -> None:
     assert replay.result() is ReplayResult.EXACT
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_traces_without_calls_are_accepted_and_their_events_compared() -> None:
     """0.5.0 wrote them, in the simulator and on nodes."""

@@ -178,6 +178,7 @@ def with_recipients(action, change):
     return lines
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_settings_and_packets_reach_those_whom_the_specification_names() -> None:
     """A packet too many or too few is noticed, although all later steps are those of a correct run."""

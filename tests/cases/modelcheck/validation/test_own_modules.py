@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from support.command_line import unwrapped
+from support.effort import one_in
 from support.pages import DOCS, Page
 from vsync.files.locate import spec_file
 from vsync.modelcheck.catalog.unread import unlisted_configurations, unused_modules
@@ -65,6 +66,7 @@ def by_file(vsync):
     return {each["file"]: each for each in vsync.json["files"]}
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_each_of_many_files_gets_its_own_verdict(vsync):
     """They share a JVM, also with other constants, and one that cannot be checked does not affect the others."""
@@ -156,11 +158,14 @@ def test_a_step_that_the_named_relation_forbids_is_violated(vsync):
 @pytest.mark.java
 @pytest.mark.parametrize(
     ("definition", "words"),
-    [
-        (f"Next == {LAMP_NEXT}", "add the line `NEXT Next` to TraceMine.cfg"),
-        (rf"Next == ({LAMP_NEXT}) \/ <<>>[1]", "TLC cannot evaluate Next for the step"),
-        ("", "there is no Next to check the step"),
-    ],
+    one_in(
+        3,
+        [
+            (f"Next == {LAMP_NEXT}", "add the line `NEXT Next` to TraceMine.cfg"),
+            (rf"Next == ({LAMP_NEXT}) \/ <<>>[1]", "TLC cannot evaluate Next for the step"),
+            ("", "there is no Next to check the step"),
+        ],
+    ),
 )
 def test_without_a_named_relation_a_doubtful_step_is_undecided(vsync, definition, words):
     """A step that changes nothing needs no relation, and a later line can still be rejected."""
@@ -174,6 +179,7 @@ def test_without_a_named_relation_a_doubtful_step_is_undecided(vsync, definition
     assert verdicts["stuck"] == "violated"
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_the_age_of_an_element_does_not_decide_whether_it_is_a_witness(vsync):
     """New ones are tried first, but only while they are in the set. 0 has no value, and hides no other."""
@@ -194,6 +200,7 @@ Step(e) == IF e.action = "Offer" THEN Offer(e.arguments.some) ELSE Take(e.argume
     assert by_file(vsync)[gone]["spec"]["rejected"]["line"] == 4
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_an_argument_is_tried_first_but_is_a_witness_only_if_it_fits(vsync):
     """TLC would stop at 0, which has no value. 101 is outside the set, and 7 is not what the step has taken."""
@@ -211,6 +218,7 @@ Step(e) == taken' = e.arguments.n""",
     assert by_file(vsync)[outside]["verdict"] == "not judged"
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_log_holds_if_one_of_its_alternatives_is_a_behaviour(vsync):
     """The state 2 is first reached by a step that Next forbids, and then by two that it allows."""
@@ -242,6 +250,7 @@ Step(e) == e.arguments \in msgs /\ msgs' = msgs \ {e.arguments} /\ UNCHANGED coi
     assert several.startswith("The specification can be in 2 states here")
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_step_that_takes_too_long_is_undecided_at_its_line(vsync, monkeypatch):
     monkeypatch.setattr(client, "SECONDS_MAX", 1)
@@ -255,6 +264,7 @@ Step(e) == (\A a, b \in 0..e.arguments.most : a + b >= x) = TRUE /\ UNCHANGED x"
     assert "run.jsonl:3: one evaluation has taken more than 1 seconds" in unwrapped(vsync.out)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_strings_arrive_unchanged(vsync):
     """They are stored as values and as keys, and then compared with their lengths."""
@@ -285,6 +295,7 @@ After(e) == [length |-> Len(e.arguments.key), first |-> marks'[1], kept |-> mark
     )
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_choice_among_hundreds_of_characters_keeps_each_one_possible(vsync):
     """Beyond 128, their stand-ins differ only in the upper byte."""
@@ -326,6 +337,7 @@ After(e) == [
     assert by_file(vsync)["run.jsonl"]["spec"]["variables"].keys() == values.keys()
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_specification_may_use_the_names_of_our_modules_and_of_the_standard_ones(vsync):
     """Its `After`, `Unrecorded`, `Differing` and `Broken` have no meaning for vsync."""
@@ -354,6 +366,7 @@ Take(x) == x \in Broken /\ line = x /\ line' = "c" /\ trace' = trace /\ trace = 
     assert r"    x \in Broken" in by_file(vsync)["Second.jsonl"]["spec"]["rejected"]["explanation"]
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_unrecorded_steps_happen_before_the_line_that_needs_them(vsync):
     """An invariant is a conjunct of Step, and its false part is told."""
@@ -368,6 +381,7 @@ def test_unrecorded_steps_happen_before_the_line_that_needs_them(vsync):
     assert '    state[p] # "aborted"' in rejected["explanation"]
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_too_many_choices_are_undecided_at_their_line(vsync):
     """The limit is the same for a file that is checked with others."""
@@ -391,6 +405,7 @@ Step(e) == x = e.arguments.x /\ x' = 0"""
     assert found["wrong.jsonl"]["spec"]["rejected"]["line"] == 2
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_guard_with_too_many_branches_is_undecided_at_its_line(vsync):
     """All branches lead to one state, so counting states would never end the check. The remedy in the error works."""
@@ -417,6 +432,7 @@ Unrecorded(e) == Guard(e.arguments.before) /\ UNCHANGED x"""
     assert check(vsync, *files) == 0
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_false_condition_inside_quantifiers_has_their_values(vsync):
     """The condition does not name q, and the value of `ack` is no string or number."""
@@ -438,6 +454,7 @@ Step(e) == (\A q \in DOMAIN acks : Passed(acks[q], 2)) = TRUE /\ UNCHANGED acks"
     ]
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_all_choices_are_kept_until_a_line_decides(vsync, monkeypatch):
     monkeypatch.setattr(validator, "STEPS_AT_ONCE", 2)
@@ -453,6 +470,7 @@ After(e) == [x |-> x']"""
     assert by_file(vsync)["b.jsonl"]["spec"]["rejected"]["line"] == 6
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_files_as_people_save_them_give_the_same_lines(vsync):
     """Blank lines count. The modules and the log may have a byte-order mark, the line ends of Windows, and UTF-16."""
@@ -483,6 +501,7 @@ def test_accepted_steps_do_not_excuse_a_violated_guarantee(vsync):
     assert "TraceCommit accepts 1 step: Prepare 1." in vsync.out
 
 
+@pytest.mark.long
 @pytest.mark.java
 @pytest.mark.parametrize(
     ("old", "new", "words"),
@@ -552,6 +571,7 @@ def test_a_module_that_cannot_work_is_refused(vsync, old, new, words):
     assert words in unwrapped(vsync.err)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_missing_module_of_the_proof_system_is_named_with_its_remedy(vsync):
     commit(("CONSTANT Participant\n", "EXTENDS TLAPS\nCONSTANT Participant\n"))
@@ -559,6 +579,7 @@ def test_a_missing_module_of_the_proof_system_is_named_with_its_remedy(vsync):
     assert "module TLAPS, which Commit uses. It comes with the proof system" in unwrapped(vsync.err)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_log_in_almost_the_right_form_is_told_what_it_lacks(vsync):
     commit()
@@ -587,6 +608,7 @@ def test_a_folder_must_say_which_module_is_meant(vsync):
     assert "no module in spec would be read" in unwrapped(vsync.err)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_steps_of_a_new_module_beside_an_edited_copy_are_not_skipped(vsync):
     Path("spec/Flush.tla").write_text(spec_file("Flush.tla").read_text())
@@ -596,6 +618,7 @@ def test_steps_of_a_new_module_beside_an_edited_copy_are_not_skipped(vsync):
     assert "The module Commit in spec was not read" in unwrapped(vsync.out)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_what_a_specification_prints_is_no_verdict(vsync):
     """The trace module is in a subfolder, and an unknown action makes each of its disjuncts false."""

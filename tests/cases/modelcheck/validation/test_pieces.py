@@ -135,6 +135,7 @@ def test_the_modules_accept_their_traces_in_pieces(jvm: SharedJvm, monkeypatch: 
     assert checked >= 8
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_another_jar_gets_the_pieces_too(monkeypatch: pytest.MonkeyPatch) -> None:
     """It cannot run in the shared JVM."""

@@ -87,6 +87,7 @@ def test_a_request_goes_to_the_view_and_a_grant_to_the_asker(accepted):
     ) == {"correct", "older"}
 
 
+@pytest.mark.long
 def test_flush_asks_the_destinations_and_they_answer_the_caller(accepted):
     multicast, take_finished = FlushCalls.multicast, FlushCalls.take_finished
 

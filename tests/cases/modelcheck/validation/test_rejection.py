@@ -36,6 +36,7 @@ def lines_of(path: Path) -> list[dict[str, Any]]:
     return [json.loads(line) for line in path.read_text(encoding="utf-8").splitlines()[1:]]
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_an_edit_of_the_specification_is_explained_at_its_line(vsync: Any, tmp_path: Path) -> None:
     """The trace is correct for the code. The command shows the new guard, and the method that lacks it."""
@@ -92,6 +93,7 @@ def test_an_early_abcast_of_a_site_is_explained_by_its_order() -> None:
     assert "ReadyInOrder" in result.rejection.details[1]
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_scenario_tells_a_rejection_as_a_check_of_its_trace_does(vsync: Any, tmp_path: Path, monkeypatch) -> None:
     """With the names of the scenario, the line of the trace, the condition and the method."""
@@ -110,6 +112,7 @@ def test_a_scenario_tells_a_rejection_as_a_check_of_its_trace_does(vsync: Any, t
     assert method.startswith("Python: vsync.protocols.gbcast.")
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_wrong_packet_is_traced_to_the_step_that_sent_it() -> None:
     """The mistake may be in either method. The lines are those of the logs from which the trace is merged."""
@@ -153,6 +156,7 @@ def reports(runs: list[Any]) -> list[list[str]]:
         return [result.told() for result in check_protocol_with_tlc(runs, explain=True)]
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_wrong_recipients_are_named_and_no_other_cause() -> None:
     """The step does send, and no earlier one is missing."""
@@ -177,6 +181,7 @@ def without_sending(run: list[Any], sending: str, receiving: str) -> list[Any]:
     return [*run[:at], next(line for line in takers if line["arguments"].get("q", sender) == sender)]
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_missing_packet_names_its_sender_too() -> None:
     """TLC stops at the receiver, which may be innocent. But one that takes a packet twice is not."""
@@ -202,6 +207,7 @@ def test_a_missing_packet_names_its_sender_too() -> None:
     assert not re.search("lacks a packet|The mistake may be|sends such", "".join(repeated))
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_packet_of_another_type_names_the_senders_of_both() -> None:
     """Either the sender has left out a step, or the receiver has skipped a packet."""

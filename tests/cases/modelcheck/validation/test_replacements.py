@@ -29,6 +29,7 @@ def edit(folder: Path, module: str, name: str, body: str) -> None:
     (folder / f"{module}.tla").write_text(f"{original.text[:start]} {body}{original.text[start + length :]}")
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_rule_is_replaced_only_for_the_trace_that_needs_it(tmp_path: Path) -> None:
     """Even if both are checked together, only the older trace escapes an edit that forbids all welcomes."""
@@ -73,6 +74,7 @@ def test_the_report_on_a_history_names_an_edit_that_is_replaced(vsync: Any, tmp_
     assert "your edit of Store!Data, which TraceStore replaces by DataOf" in unwrapped(vsync.out)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_rejection_names_an_edit_that_the_search_does_not_follow(vsync: Any, tmp_path: Path) -> None:
     """This Store allows a stale read, but TraceStore tries no version from before a call."""
@@ -106,6 +108,7 @@ def test_the_notes_name_all_that_is_replaced_for_whole_sites() -> None:
     assert [name for name in (*TRACE_SYSTEM.replaced, *IF_NEEDED) if f"`{name}`" not in page] == []
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_the_report_on_a_scenario_names_an_edit_that_is_replaced(vsync: Any, tmp_path: Path) -> None:
     """In a clone, the specification is edited in place."""
@@ -115,6 +118,7 @@ def test_the_report_on_a_scenario_names_an_edit_that_is_replaced(vsync: Any, tmp
     assert "your edit of Groups!Named" in unwrapped(vsync.out)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_the_report_has_the_warnings_of_tlc(vsync: Any, tmp_path: Path) -> None:
     """From the steps, the guarantees and a history alike, each with its line in the edited file."""
@@ -135,6 +139,7 @@ def test_the_report_has_the_warnings_of_tlc(vsync: Any, tmp_path: Path) -> None:
     assert [place for place in places if not re.search(place, report)] == [], report
 
 
+@pytest.mark.long
 @pytest.mark.java
 @pytest.mark.parametrize(
     ("module", "name"), [("Groups", "Welcome"), ("VSProperties", "DeliveryIntegrity"), ("Store", "Call")]
@@ -156,6 +161,7 @@ def test_an_error_comes_with_all_that_tlc_has_said(module: str, name: str, vsync
     assert "prints 42" in warnings
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_an_error_does_not_hide_what_another_module_has_rejected(vsync: Any, tmp_path: Path) -> None:
     edit(tmp_path, "TraceCbcast", "TraceNext", "[a |-> line].b = 1")

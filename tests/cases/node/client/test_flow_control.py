@@ -6,6 +6,7 @@ import contextlib
 import pytest
 
 import vsync
+from support.effort import one_in
 from support.node_clusters import Live, Log, Member, cluster_test, until
 from vsync import tools
 from vsync.errors import InputError
@@ -40,8 +41,8 @@ async def test_backpressure_is_per_destination(live: Live):
     await until(lambda: len(logs[1].log) == 1000)
 
 
-@pytest.mark.parametrize("method", ["restore", "checkpoint"])
-@pytest.mark.parametrize("size", [10, 10_000_000])
+@pytest.mark.parametrize("method", one_in(2, ["restore", "checkpoint"]))
+@pytest.mark.parametrize("size", one_in(2, [10, 10_000_000]))
 def test_a_service_that_hangs_does_not_stop_the_others_of_its_process_for_ever(method, size):
     """They take turns with it, so its process is excluded, or loads again."""
     hangs, updated = [method], []

@@ -10,6 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import vsync
+from support.effort import one_in, sample
 from support.node_clusters import Live, Log, Member, cluster_test, until
 from vsync import tools
 from vsync.errors import InputError
@@ -249,7 +250,7 @@ def with_slow_transfers(faults, save=0, load=0, **options):
     return list(seen.values()), next(starts)
 
 
-@pytest.mark.parametrize("daemons", [False, True])
+@pytest.mark.parametrize("daemons", sample([False, True], True))
 def test_the_last_holder_is_never_excluded_for_being_slow(daemons):
     """Two of three crash. Its save may take much longer than anybody waits for a reader."""
 
@@ -304,7 +305,7 @@ def test_neither_donor_nor_joiner_is_excluded_for_blocking_its_node():
     assert with_slow_transfers(restart_one, save=5, load=5, nodes=5) == ([["precious"]] * 5, 6)
 
 
-@pytest.mark.parametrize("fault", ["power", "cut", "evicted"])
+@pytest.mark.parametrize("fault", one_in(3, ["power", "cut", "evicted"]))
 def test_a_last_holder_that_is_gone_does_not_stop_the_cluster(fault):
     """Either its host accepts no connection, so it is not merely slow, or it hangs and an operator evicts it."""
 
@@ -392,7 +393,8 @@ def test_a_successor_whose_state_is_lost_sees_no_place_of_its_own(seed):
 
 
 @pytest.mark.parametrize(
-    ("blocks", "daemons", "stalls"), [(False, False, 2), (False, False, 3), (True, True, 3), (True, False, 3)]
+    ("blocks", "daemons", "stalls"),
+    one_in(4, [(False, False, 2), (False, False, 3), (True, True, 3), (True, False, 3)]),
 )
 def test_a_join_raises_if_its_load_stalls_three_times(blocks: bool, daemons: bool, stalls: int) -> None:
     """Each stall gets the process excluded, and the application is restarted. After two, it still joins."""

@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 import vsync
+from support.effort import one_in
 from vsync import tools
 from vsync.testing import Cluster, SteppedCluster
 from vsync.testing.node_faults import Crash, Start, inject
@@ -54,7 +55,9 @@ FAULTS = {
 }
 
 
-@pytest.mark.parametrize(("fault", "one_way"), [("application down", False), ("hung disk", True), ("slow disk", False)])
+@pytest.mark.parametrize(
+    ("fault", "one_way"), one_in(3, [("application down", False), ("hung disk", True), ("slow disk", False)])
+)
 def test_a_node_without_a_healthy_member_gives_way_to_one_that_it_keeps_out(fault: str, one_way: bool) -> None:
     with Run(3) as run:
         run.cut((1, 3), one_way=one_way)

@@ -287,6 +287,7 @@ async def test_a_suspected_node_that_is_heard_again_in_time_stays(live: Live) ->
     await all_have(members, 1)
 
 
+@pytest.mark.long
 @cluster_test(5, worlds=VIRTUAL)
 async def test_long_outages_of_the_network_exclude_nobody(live: Live) -> None:
     """The connections are given up meanwhile, and not all are back at the same moment."""

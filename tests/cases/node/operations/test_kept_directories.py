@@ -5,7 +5,7 @@ Spec: Recovery (MustKeep, NoSilentWeakeningInv), Replacement.
 
 import pytest
 
-from support.effort import seeds
+from support.effort import one_in, seeds
 from support.removal_operator import Operator, Plan, random_plan
 from support.replacing_operator import Change, ReplacingOperator, random_changes
 from vsync.node.operations import kept_directories
@@ -22,7 +22,7 @@ CASES = {
 }
 
 
-@pytest.mark.parametrize("case", CASES)
+@pytest.mark.parametrize("case", one_in(5, CASES))
 def test_the_operator_is_told_to_keep_a_directory_exactly_while_it_is_needed(case, tmp_path):
     plan, events = CASES[case]
     operator = Operator(plan, tmp_path)
@@ -60,7 +60,7 @@ CHANGES = {
 }
 
 
-@pytest.mark.parametrize("case", CHANGES)
+@pytest.mark.parametrize("case", one_in(9, CHANGES))
 def test_a_new_voter_counts_in_the_place_of_a_removed_holder(case, tmp_path):
     """The warning names the nodes that lack a member, and the directories of applications."""
     plan, changes, named, events = CHANGES[case]

@@ -121,6 +121,7 @@ def test_one_node_carries_the_state_through_crashes_of_all_others(seed: int) -> 
     assert all(log == logs[1] for log in logs.values())
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_tlc_follows_the_steps_of_nodes(tmp_path) -> None:
     """It rejects a witness that has forgotten its promise; and it says when a log is missing."""

@@ -81,7 +81,7 @@ def as_older_release(path: Path, script: str) -> None:
         sql.executescript(script)
 
 
-@pytest.mark.parametrize("state", ["new", "killed", "closed", "older"])
+@pytest.mark.parametrize("state", effort.one_in(4, ["new", "killed", "closed", "older"]))
 def test_flips_and_truncations_anywhere(state: str, path) -> None:
     if state != "new":
         write_log(path.parent.mkdir() or path, Batch(MARK, {"item": [b"y" * 700]}, [("item", b"z" * 300)]))

@@ -297,6 +297,7 @@ async def test_the_only_latest_log_is_not_removed_while_its_service_is_stopped(l
     assert len(await admin(live).remove(3)) == 4
 
 
+@pytest.mark.long
 @pytest.mark.java
 @cluster_test(1, worlds=VIRTUAL, remember=True, steps=True)
 async def test_tlc_follows_changes_of_the_list(live: Live):

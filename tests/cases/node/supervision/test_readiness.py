@@ -7,6 +7,7 @@ import contextlib
 
 import pytest
 
+from support.effort import one_in, sample
 from support.node_clusters import EMBEDDED, VIRTUAL, Live, Log, Member, cluster_test, until
 from vsync import tools
 from vsync.errors import InputError
@@ -228,7 +229,7 @@ def test_a_node_is_ready_only_once_its_member_could_serve_alone(daemons: bool) -
 # -- Without the setting services ---------------------------------------------------------------
 
 
-@pytest.mark.parametrize(("daemons", "only"), [(False, None), (True, None), (True, "application")])
+@pytest.mark.parametrize(("daemons", "only"), one_in(3, [(False, None), (True, None), (True, "application")]))
 def test_a_rolling_restart_that_waits_for_readiness_keeps_a_map_in_memory(daemons, only) -> None:
     maps, found = {}, []
 
@@ -331,8 +332,8 @@ def test_a_node_waits_for_a_group_that_may_need_it_and_cluster_ready_never_does(
     simulate(main, faults=faults, seconds=60, directories=True)
 
 
-@pytest.mark.parametrize("is_logged", [False, True])
-@pytest.mark.parametrize("hosts", [(1, 2), (4, 1), (4, 5)], ids=["voters", "both", "non-voters"])
+@pytest.mark.parametrize("is_logged", sample([False, True], False))
+@pytest.mark.parametrize("hosts", sample([[1, 2], [4, 1], [4, 5]], [4, 1]), ids=["voters", "both", "non-voters"])
 def test_a_rolling_restart_by_readiness_keeps_a_state_that_no_log_has(is_logged, hosts) -> None:
     """The application takes two seconds to start. Nodes 4 and 5 have no vote."""
     states = {}

@@ -199,6 +199,7 @@ def test_learners_do_not_count_towards_a_majority() -> None:
     assert not premises.is_healthy(4)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("workload", "fault", "seed"), [("recovery", "renewal", 83), ("counter", "", 717), ("counter", "", 1300)]
 )

@@ -9,6 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import vsync
+from support.effort import one_in
 from vsync import tools
 from vsync.testing import ReplicasDiffer, Undecided, search
 from vsync.testing.divergence import trails
@@ -73,7 +74,7 @@ async def until_its_own_count(node, numbers, number):
 
 
 @pytest.mark.parametrize("stays", [True, False])
-@pytest.mark.parametrize("handle", [slowly, until_four, until_its_own_count])
+@pytest.mark.parametrize("handle", one_in(2, [slowly, until_four, until_its_own_count]))
 def test_members_are_compared_whatever_they_do_at_the_end(handle, stays):
     """An event that is half applied, or dropped, is not held against a correct program."""
     search(program("abcast", handle, turns=60, stays=stays), **NO_FAULTS)

@@ -6,6 +6,7 @@ import sys
 
 import pytest
 
+from support.effort import one_in
 from vsync import Excluded, tools
 from vsync.testing import replay, simulate
 
@@ -91,7 +92,7 @@ CALLS = {
 }
 
 
-@pytest.mark.parametrize("call", CALLS)
+@pytest.mark.parametrize("call", one_in(7, CALLS))
 def test_a_loop_around_any_call_of_a_dead_node_ends(call: str, tmp_path) -> None:
     """The call fails at once, so the loop never waits again."""
     simulate_and_replay(CALLS[call], tmp_path)

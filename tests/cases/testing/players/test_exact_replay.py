@@ -64,6 +64,7 @@ def test_code_with_one_more_step_replays_through_a_crash(tmp_path):
         assert again[: len(seen)] == seen
 
 
+@pytest.mark.long
 @pytest.mark.sockets
 @pytest.mark.parametrize("run", range(REAL_RUNS))
 def test_the_journals_of_killed_processes_replay(run, tmp_path):

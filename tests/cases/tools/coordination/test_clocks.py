@@ -6,6 +6,7 @@ import contextlib
 import pytest
 
 import vsync
+from support.effort import one_in, sample
 from support.node_clusters import Live, cluster_test, until
 from support.services import services, serving
 from vsync import tools
@@ -97,7 +98,7 @@ async def test_a_clock_that_the_oldest_member_lacks_is_refused(live: Live) -> No
 
 
 @pytest.mark.parametrize("logged", [False, True])
-@pytest.mark.parametrize("cleanup", ["calls", "raises", "is slow"])
+@pytest.mark.parametrize("cleanup", one_in(2, ["calls", "raises", "is slow"]))
 def test_the_cleanup_of_an_action_does_not_keep_its_member(cleanup: str, logged: bool) -> None:
     """The block ends after the cleanup, and the next member runs the action again."""
     begun, cleaned = [], []
@@ -170,9 +171,9 @@ def test_an_action_that_is_set_again_just_as_it_ends_is_not_lost() -> None:
     assert len(ran) == 3
 
 
-@pytest.mark.parametrize("logged", [False, True])
-@pytest.mark.parametrize("cancels_first", [False, True])
-@pytest.mark.parametrize("has_joiner", [False, True])
+@pytest.mark.parametrize("logged", sample([False, True], True))
+@pytest.mark.parametrize("cancels_first", sample([False, True], True))
+@pytest.mark.parametrize("has_joiner", sample([False, True], True))
 def test_an_action_that_is_set_again_as_it_ends_survives_its_member(logged, cancels_first, has_joiner) -> None:
     """It stays in the schedule of all members, also of one that has joined since the first `set`, and in the logs."""
     schedulers, begun, ended, calls, starts = {}, [], [], [], []

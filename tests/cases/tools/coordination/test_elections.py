@@ -6,6 +6,7 @@ import contextlib
 import pytest
 
 import vsync
+from support.effort import one_in
 from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL
 from vsync import tools
@@ -135,7 +136,7 @@ def test_an_election_on_semaphores_gives_way_to_its_namesake() -> None:
     assert events == ["old begins", "another leads", "old ends", "new begins", "new ends", "old begins", "old ends"]
 
 
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", one_in(2, range(6)))
 def test_candidates_of_the_two_kinds_that_begin_together_lead_in_turn(seed: int) -> None:
     """One of them sees the other, whichever is a little ahead."""
     steps = []

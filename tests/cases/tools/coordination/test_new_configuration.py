@@ -6,6 +6,7 @@ from functools import partial
 
 import pytest
 
+from support.effort import one_in
 from support.node_clusters import Log, until
 from vsync import tools
 from vsync.testing import simulate
@@ -100,7 +101,7 @@ class LoadedLater(Log):
 
 
 @pytest.mark.parametrize("are_equal", [False, True])
-@pytest.mark.parametrize("kind", ["configuration", "large state", "asynchronous state"])
+@pytest.mark.parametrize("kind", one_in(2, ["configuration", "large state", "asynchronous state"]))
 def test_a_first_value_that_cannot_be_sent_is_enabled_only_if_all_have_the_same(kind, are_equal, caplog) -> None:
     starts, served = Counter(), []
 

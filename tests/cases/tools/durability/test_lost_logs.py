@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from support.effort import one_in
 from vsync import Refused, tools
 from vsync.cli.cluster.force_recovery import warning_for
 from vsync.errors import InputError
@@ -82,7 +83,7 @@ def run(script):
     simulate(tills.main, nodes=5, faults=faults, seconds=60, directories=True)
 
 
-@pytest.mark.parametrize("damage", ["lost log", "lost directory", "outdated log", "outdated directory"])
+@pytest.mark.parametrize("damage", one_in(4, ["lost log", "lost directory", "outdated log", "outdated directory"]))
 def test_the_group_waits_for_the_latest_log(damage):
     """Nodes 1 and 2 are all of the latest view that they know of. When node 3 comes, nothing is lost."""
 

@@ -6,6 +6,7 @@ from datetime import datetime
 
 import pytest
 
+from support.effort import one_in
 from vsync import Node, StorageError, tools
 from vsync.testing import simulate
 from vsync.testing.local import free_addresses
@@ -256,7 +257,7 @@ def test_a_tool_that_was_rolled_back_while_pending_still_begins_in_the_era():
     program.run(steps, 3)
 
 
-@pytest.mark.parametrize("large_bytes", [0, checkpoints.LARGE_BYTES])
+@pytest.mark.parametrize("large_bytes", one_in(2, [0, checkpoints.LARGE_BYTES]))
 def test_updates_are_not_replayed_on_the_initial_data_of_a_release_that_stayed_pending(large_bytes, monkeypatch):
     monkeypatch.setattr(checkpoints, "LARGE_BYTES", large_bytes)
     initial = {}

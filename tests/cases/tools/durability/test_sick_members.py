@@ -101,7 +101,7 @@ FAULTS = {
 
 
 @pytest.mark.parametrize(
-    ("fault", "victim", "daemons"), [("slow", 1, False), ("throttled", 3, True), ("hung", 1, False)]
+    ("fault", "victim", "daemons"), effort.one_in(3, [("slow", 1, False), ("throttled", 3, True), ("hung", 1, False)])
 )
 def test_puts_are_back_at_their_median_within_3_s_of_a_disk_fault(fault, victim, daemons):
     """The member stays away as long as its disk is sick, and returns after the repair."""
@@ -120,6 +120,7 @@ def test_puts_are_back_at_their_median_within_3_s_of_a_disk_fault(fault, victim,
     play(faults, daemons=daemons)
 
 
+@pytest.mark.long
 def test_a_node_that_is_killed_every_2_s_stalls_puts_for_less_than_15_percent_of_a_minute():
     """Afterwards it returns by itself."""
 
@@ -196,7 +197,9 @@ def test_a_disk_that_is_fast_now_and_then_leaves_unless_all_are_alike(stuttering
     play(faults)
 
 
-@pytest.mark.parametrize(("nodes", "slow", "remaining"), [(3, [1, 3], [1, 2, 3]), (5, [1, 3], [2, 4, 5])])
+@pytest.mark.parametrize(
+    ("nodes", "slow", "remaining"), effort.one_in(2, [(3, [1, 3], [1, 2, 3]), (5, [1, 3], [2, 4, 5])])
+)
 def test_slow_members_leave_only_if_a_healthy_majority_remains(nodes, slow, remaining):
     """Two of five may leave at once."""
 
@@ -338,7 +341,7 @@ BESIDE_A_BROKEN_LINK = {
 }
 
 
-@pytest.mark.parametrize("cause", BESIDE_A_BROKEN_LINK)
+@pytest.mark.parametrize("cause", effort.one_in(3, BESIDE_A_BROKEN_LINK))
 def test_a_node_with_a_sick_member_gives_way_to_the_one_that_it_does_not_reach_and_is_named(cause, caplog):
     """Nodes 2 and 3 are a healthy majority, but the view has 1 and 2, so the member at node 1 cannot just leave."""
 
@@ -413,7 +416,7 @@ def test_a_node_that_depends_on_one_with_a_slow_disk_blames_that_disk():
     play(faults, is_idle=True)
 
 
-@pytest.mark.parametrize("part", ["application", None])
+@pytest.mark.parametrize("part", effort.one_in(2, ["application", None]))
 def test_a_node_with_a_slow_disk_returns_when_a_majority_needs_it(part):
     """Either the service or the view lacks it. From outside, the node sees that only in the status of another."""
 
@@ -480,7 +483,7 @@ def test_a_stopped_process_holds_up_updates_for_4_s_at_most_is_named_and_returns
 
 @pytest.mark.parametrize(
     ("paused", "times", "sick", "remaining"),
-    [([1], 3, {1: "hung"}, [2, 3]), ([1], 2, {}, [1, 2, 3]), ([1, 2, 3], 4, {}, [1, 2, 3])],
+    effort.one_in(3, [([1], 3, {1: "hung"}, [2, 3]), ([1], 2, {}, [1, 2, 3]), ([1, 2, 3], 4, {}, [1, 2, 3])]),
     ids=["one", "two hiccups", "all alike"],
 )
 def test_the_short_hangs_of_a_process_add_up(paused, times, sick, remaining):
@@ -517,7 +520,9 @@ def test_stopped_processes_stay_if_no_majority_would_remain():
 
 
 @pytest.mark.guarantee("AlikeStayInv")
-@pytest.mark.parametrize("case", ["all block", "overloaded host", "long checkpoints", "setting", "only holder"])
+@pytest.mark.parametrize(
+    "case", effort.one_in(3, ["all block", "overloaded host", "long checkpoints", "setting", "only holder"])
+)
 def test_a_process_that_blocks_for_6_s_stays_if_it_has_an_excuse(case):
     """Without one, it would be excluded after 4 s."""
 

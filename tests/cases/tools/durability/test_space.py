@@ -13,6 +13,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from support.effort import sample
 from support.node_clusters import until
 from support.paths import DATA
 from vsync import tools
@@ -218,6 +219,7 @@ def test_each_tool_refuses_what_adds_data_and_takes_what_removes_it() -> None:
     run(scenario, build)
 
 
+@pytest.mark.long
 def test_overwrites_raise_no_alarm_on_a_disk_that_has_room_for_the_data() -> None:
     """The log alone would fill the disk, before its usual size for a checkpoint and after it."""
 
@@ -297,6 +299,7 @@ def test_nobody_leaves_when_the_data_fills_disks_of_nearly_the_same_size(caplog)
     run(scenario, size=10 * MIB)
 
 
+@pytest.mark.long
 def test_the_write_ahead_log_does_not_fill_a_disk_that_has_shrunk_since_the_log_was_opened(caplog) -> None:
     """What waits in that log takes its room twice when it is merged."""
 
@@ -344,7 +347,7 @@ async def keys_in_log(directory) -> set[str]:
     return set(replica.data.rows)
 
 
-@pytest.mark.parametrize("is_longer", [False, True], ids=["the joiner's log is shorter", "longer"])
+@pytest.mark.parametrize("is_longer", sample([False, True], True), ids=["the joiner's log is shorter", "longer"])
 def test_a_joiner_without_room_continues_a_log_that_is_needed(is_longer: bool, caplog) -> None:
     """The third member is gone, so neither log may be dropped. Afterwards each alone has the state of the group."""
 

@@ -9,11 +9,12 @@ import contextlib
 import pytest
 
 import vsync
+from support.effort import one_in
 from vsync import tools
 from vsync.testing import simulate
 
 
-@pytest.mark.parametrize(("how", "apart"), [("stop", 0), ("rejoin", 0.2), ("cancel", 0.2)])
+@pytest.mark.parametrize(("how", "apart"), one_in(3, [("stop", 0), ("rejoin", 0.2), ("cancel", 0.2)]))
 def test_logged_updates_work_while_all_members_stop(how: str, apart: float) -> None:
     """Only the member that stops last has work: an action, and then the rest of its block."""
     counts, left = [], []

@@ -70,6 +70,7 @@ def after_two_members_fail() -> dict[str, int]:
     return outcome
 
 
+@pytest.mark.long
 def test_a_member_gets_no_lock_in_an_order_that_the_survivors_may_not_share() -> None:
     """So only the survivor commits."""
     assert after_two_members_fail() == {"count": 1, "receipt of b": 1}

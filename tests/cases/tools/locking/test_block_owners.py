@@ -5,6 +5,7 @@ import contextlib
 
 import pytest
 
+from support.effort import one_in
 from vsync import tools
 from vsync.testing import simulate
 
@@ -122,12 +123,12 @@ def check_is_interrupted(events):
     assert sorted(events[1:]) == ["lost, with 0 cancellations left", "the second begins"]
 
 
-@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize("way", one_in(3, WAYS))
 def test_a_block_passes_to_the_task_that_was_awaiting_its_own(way):
     check_is_interrupted(two_holders(WAYS[way], BLOCKS["hold"]))
 
 
-@pytest.mark.parametrize("block", BLOCKS)
+@pytest.mark.parametrize("block", one_in(3, BLOCKS))
 def test_each_kind_of_block_does(block):
     check_is_interrupted(two_holders(asyncio.gather, BLOCKS[block]))
 

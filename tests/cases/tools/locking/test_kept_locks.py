@@ -7,6 +7,7 @@ import pytest
 from packaging.version import Version
 
 import vsync
+from support.effort import one_in
 from support.paths import of_each_release
 from support.released_files import record_log_of_locks
 from support.releases import unpack_files
@@ -95,7 +96,7 @@ def scenario(test):
     return run
 
 
-@pytest.mark.parametrize(("how", "log_bytes"), [("stop", 1 << 20), ("kill", 1), ("power", 1 << 20)])
+@pytest.mark.parametrize(("how", "log_bytes"), one_in(3, [("stop", 1 << 20), ("kill", 1), ("power", 1 << 20)]))
 def test_others_are_refused_until_the_holder_releases_it(how, log_bytes):
     """The failure comes in the instant in which `acquire` returns, and a second one finds it in a checkpoint."""
     world = World(log_bytes=log_bytes)
@@ -135,7 +136,7 @@ async def test_a_release_while_the_service_is_down_takes_effect_when_it_is_back(
     assert not await world.is_taken()
 
 
-@pytest.mark.parametrize("is_down_first", [True, False], ids=["it is down", "it goes down"])
+@pytest.mark.parametrize("is_down_first", one_in(2, [True, False]), ids=["it is down", "it goes down"])
 def test_the_call_after_such_a_release_fails_without_members_as_any_other_does(is_down_first):
     world = World()
 

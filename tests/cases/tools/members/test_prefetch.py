@@ -7,6 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 import vsync
+from support.effort import one_in
 from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, logged_services, services, serving
 from vsync import tools
@@ -206,7 +207,7 @@ async def test_only_who_may_join_gets_a_snapshot(live: Live) -> None:
     assert await longest_update(a.tool, lambda: b.is_open) < 0.2
 
 
-@pytest.mark.parametrize("joiners", [1, 6])
+@pytest.mark.parametrize("joiners", one_in(2, [1, 6]))
 def test_a_snapshot_crosses_the_network_once(joiners, monkeypatch):
     """Also while others write, and with more joiners than a member serves at a time."""
     size, maps, may_join, sent = 5_000_000, {}, asyncio.Event(), []

@@ -5,6 +5,7 @@ import contextlib
 
 import pytest
 
+from support.effort import one_in
 from support.node_clusters import Live, cluster_test
 from support.services import services
 from vsync import tools
@@ -98,7 +99,7 @@ def test_it_runs_an_own_request_that_is_in_flight_at_the_stop(how: str, end: str
 
 
 @pytest.mark.parametrize("seconds", [0.1, 10])
-@pytest.mark.parametrize("what", ["call", "send", "doubt"])
+@pytest.mark.parametrize("what", one_in(2, ["call", "send", "doubt"]))
 def test_what_cannot_end_in_a_partition_does_not_keep_it(what: str, seconds: float) -> None:
     """Whether it learns of the partition before it is stopped, or only while it waits."""
 

@@ -205,9 +205,9 @@ class Run:
 @pytest.mark.parametrize(
     ("fault", "few", "many"),
     [
-        *((fault, 8, 24) for fault in ("none", "outage", "partition")),
+        ("partition", 8, 24),
         *(pytest.param(fault, 100, 1000, marks=pytest.mark.long) for fault in ("none", "outage", "partition")),
-        pytest.param("too few logs", 8, 24, marks=pytest.mark.long),
+        *(pytest.param(fault, 8, 24, marks=pytest.mark.long) for fault in ("none", "outage", "too few logs")),
     ],
 )
 def test_as_much_is_kept_after_many_abandoned_calls_as_after_few(fault: str, few: int, many: int, monkeypatch) -> None:

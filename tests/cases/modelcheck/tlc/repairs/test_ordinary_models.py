@@ -36,6 +36,7 @@ def outcomes(folder):
     return found
 
 
+@pytest.mark.long
 def test_the_repairs_change_no_result_of_an_ordinary_model(tmp_path, monkeypatch):
     """A model that prints when it computes a value also shows that the repairs do not compute it more often."""
     monkeypatch.delenv("VSYNC_TLA2TOOLS", raising=False)

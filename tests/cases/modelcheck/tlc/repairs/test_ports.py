@@ -67,6 +67,7 @@ def test_a_shared_jvm_opens_no_port(model):
         assert listening(earlier) == set()
 
 
+@pytest.mark.long
 def test_the_distributed_mode_listens_only_on_loopback(model):
     """That holds for the server, its registry and the worker."""
     addresses = listening_during(lambda: run_distributed(*model, workers=1, brief=True))

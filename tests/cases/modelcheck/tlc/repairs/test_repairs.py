@@ -8,6 +8,7 @@ import zipfile
 
 import pytest
 
+from support.effort import one_in
 from support.plain_tlc import another_jar
 from vsync.errors import EngineError
 from vsync.modelcheck.tlc.installation import find_jar, find_java, jvm_library
@@ -64,7 +65,7 @@ def test_the_models_of_safety_get_the_right_verdict(tmp_path, jvm):
         assert FAULTS[name].says in result.message, name
 
 
-@pytest.mark.parametrize("name", ALONE)
+@pytest.mark.parametrize("name", one_in(17, ALONE))
 def test_a_model_with_liveness_random_runs_or_several_workers_gets_the_right_verdict(tmp_path, name):
     """It needs a JVM of its own."""
     fault = FAULTS[name]
@@ -73,6 +74,7 @@ def test_a_model_with_liveness_random_runs_or_several_workers_gets_the_right_ver
     assert fault.says in result.message
 
 
+@pytest.mark.long
 def test_another_jar_runs_as_it_is(tmp_path, monkeypatch, jvm):
     """So each model does show its fault."""
     monkeypatch.setenv("VSYNC_TLA2TOOLS", another_jar(tmp_path))
@@ -128,6 +130,7 @@ RIGHT_ALREADY = {
 }
 
 
+@pytest.mark.long
 def test_the_cache_is_quick_and_keeps_no_value_too_long(tmp_path, jvm):
     """Without a cache, each recursion would take 2^40 steps."""
     for name, text in RIGHT_ALREADY.items():
@@ -138,6 +141,7 @@ def test_the_cache_is_quick_and_keeps_no_value_too_long(tmp_path, jvm):
         assert result.distinct > 1, name
 
 
+@pytest.mark.long
 def test_the_repairs_of_instances_leave_a_right_model_right(tmp_path, jvm):
     """Only the unused Spec has Inner's own Init. Secret has one value. Add reads K, which only I replaces."""
     model = r"""
@@ -161,6 +165,7 @@ def test_the_repairs_of_instances_leave_a_right_model_right(tmp_path, jvm):
     assert result.verdict is HOLDS, result.message
 
 
+@pytest.mark.long
 def test_an_action_from_outside_an_instance_keeps_its_replacements_within_enabled(tmp_path, jvm):
     """So Merged!Step is impossible there, though not within Inner. A variable without a prime is always replaced."""
     model = r"""
@@ -183,6 +188,7 @@ def test_an_action_from_outside_an_instance_keeps_its_replacements_within_enable
     assert result.verdict is HOLDS, result.message
 
 
+@pytest.mark.long
 def test_a_draw_of_one_worker_does_not_make_the_value_of_another_random(tmp_path):
     """A random value is kept, but this function must be computed again once x' has its value."""
     model = r"""
@@ -199,6 +205,7 @@ def test_a_draw_of_one_worker_does_not_make_the_value_of_another_random(tmp_path
     assert result.verdict is HOLDS, result.message
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("was_up", "right"), [("TRUE", TlcVerdict.INVARIANT), ("FALSE", HOLDS)])
 def test_a_function_in_a_random_run_keeps_the_values_of_its_own_step(tmp_path, was_up, right):
     """TLC read the `up` of the third step, and so gave the opposite verdict."""
@@ -214,6 +221,7 @@ def test_a_function_in_a_random_run_keeps_the_values_of_its_own_step(tmp_path, w
     assert run_tlc(*files, brief=True, random=RandomRuns(runs=2, steps=5, seed=1)).verdict is right
 
 
+@pytest.mark.long
 def test_a_violation_stands_if_its_random_run_cannot_be_shown(tmp_path):
     """TLC cannot take the fingerprint of a function over Nat."""
     model = "\nVARIABLE f\nInit == f = [i \\in Nat |-> 0]\nNext == f' = [f EXCEPT ![0] = 1]\nInv == f[0] = 0"
@@ -255,6 +263,7 @@ def test_fairness_and_a_constant_conjunct_are_not_refused(tmp_path):
     assert result.verdict is HOLDS, result.message
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("distributed", [False, True])
 def test_java_accepts_the_repaired_classes(tmp_path, distributed):
     """vsync turns Java's verifier off for a quicker start. Here it checks each class as that is loaded."""
@@ -278,7 +287,7 @@ def test_a_temporary_directory_that_java_would_split_is_refused(tmp_path):
         class_path(find_jar(), tmp_path / f"a{os.pathsep}b")
 
 
-@pytest.mark.parametrize("name", ["36 strong fairnesses", "[]P in the specification"])
+@pytest.mark.parametrize("name", one_in(2, ["36 strong fairnesses", "[]P in the specification"]))
 def test_a_refusal_says_what_to_do_and_promises_nothing_of_a_newer_tlc(vsync, tmp_path, name):
     """A newer one refuses these too."""
     _, config = FAULTS[name].write(tmp_path)
@@ -287,6 +296,7 @@ def test_a_refusal_says_what_to_do_and_promises_nothing_of_a_newer_tlc(vsync, tm
     assert "newer" not in vsync.err
 
 
+@pytest.mark.long
 def test_the_story_of_a_counterexample_is_evaluated_with_the_repairs(vsync, tmp_path):
     """Without them, the formula would be true of TLC's run."""
     model = (
@@ -297,6 +307,7 @@ def test_the_story_of_a_counterexample_is_evaluated_with_the_repairs(vsync, tmp_
     assert "Inv is violated. It says" in " ".join(vsync.out.split())
 
 
+@pytest.mark.long
 @pytest.mark.sockets
 def test_the_workers_of_the_distributed_mode_have_the_repairs(vsync, tmp_path):
     """They evaluate the actions."""
