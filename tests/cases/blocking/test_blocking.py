@@ -648,6 +648,7 @@ def test_a_call_blocks_only_its_greenlet(socket: str) -> None:
     assert (done.returncode, done.stderr) == (0, "")
 
 
+@pytest.mark.long
 def test_a_node_that_is_dropped_closes_itself(socket: str) -> None:
     """But not while a handle or a block still uses it."""
     with serving(socket), blocking.Node(socket=socket) as node:

@@ -177,6 +177,7 @@ def test_each_help_has_its_own_exit_codes(vsync: CommandLine, monkeypatch: pytes
         assert f"  vsync {command}" in vsync.out.partition("examples:")[2]
 
 
+@pytest.mark.long
 @pytest.mark.skipif(shutil.which("bash") is None, reason="needs bash")
 def test_bash_completes_commands_names_and_files(vsync: CommandLine, tmp_path: Path) -> None:
     """The completion script makes bash offer commands, options, names and files where they fit."""

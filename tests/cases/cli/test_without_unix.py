@@ -73,6 +73,7 @@ def test_commands_work_without_unix(tmp_path):
     assert done.returncode == 0, done.stderr
 
 
+@pytest.mark.long
 def test_backup_and_restore_work_without_unix(tmp_path):
     """The sources are a file and a directory, and one of the targets exists."""
     (tmp_path / "volume").mkdir()

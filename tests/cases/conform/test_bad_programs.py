@@ -195,6 +195,7 @@ def test_a_program_that_does_not_start_gives_no_verdict(vsync, program, words, m
     assert "-c" not in words or "No module named 'nothing'" in vsync.err
 
 
+@pytest.mark.long
 def test_a_run_in_which_the_program_crashes_is_shrunk(vsync, program):
     command = program(on_delivery("assert sender != 'n2', 'not from n2'"))
     assert vsync("conform", "--level", "fifo", "--json", "--", *command) == 1

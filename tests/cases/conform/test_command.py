@@ -85,6 +85,7 @@ def test_a_failure_is_explained_drawn_and_repeated(vsync, program):
         assert message in vsync.err
 
 
+@pytest.mark.long
 def test_replay_shows_what_the_program_logs(vsync, program):
     """It goes to standard error, with the name of the node, whether the run fails or passes."""
     assert vsync("conform", "--level", "fifo", "--runs", "1", "--", *program((SENT, '{"message": "x"})'))) == 1
@@ -130,6 +131,7 @@ def test_a_lack_of_progress_is_told_and_explain_does_not_deny_it(vsync, program)
     assert f"vsync replay {TRACE} -- PROGRAM" in vsync.out
 
 
+@pytest.mark.long
 def test_a_pass_says_what_was_exercised_and_what_it_cost(vsync, program):
     assert vsync("conform", "--level", "fifo", "--runs", "10", "--junit", "report.xml", "--", *program()) == 0
     assert "NoDuplication (" in vsync.out

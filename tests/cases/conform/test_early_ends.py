@@ -69,6 +69,7 @@ def test_each_smaller_run_replaces_the_saved_one(program):
     assert not report.stopped_by
 
 
+@pytest.mark.long
 def test_the_time_limit_ends_the_search_and_the_report_says_how_much_was_tried(vsync, program):
     assert vsync("conform", "--level", "fifo", "--runs", "1000000", "--time-limit", "1", "--", *program()) == 0
     runs = vsync.out.split("passed ")[1].split()[0]
@@ -117,6 +118,7 @@ def test_the_status_says_why_its_count_stands_still(program, monkeypatch, capsys
     }
 
 
+@pytest.mark.long
 def test_a_closed_pipe_loses_no_file(program):
     unread, pipe = os.pipe()
     os.close(unread)

@@ -75,6 +75,7 @@ for line in map(json.loads, sys.stdin):
     return [sys.executable, "-S", "node.py"]
 
 
+@pytest.mark.long
 def test_an_assertion_blames_the_node_and_is_quoted_before_its_stack_trace(vsync):
     command = adapter('print("noise", "panic: the index falls", *range(40), sep="\\n", file=sys.stderr)', "sys.exit(2)")
     assert vsync("conform", "--level", "log", "--time-limit", "1", "--junit", "report.xml", "--", *command) == 1
@@ -88,6 +89,7 @@ def test_an_assertion_blames_the_node_and_is_quoted_before_its_stack_trace(vsync
         assert (vsync.json["as_recorded"], failure["kind"], failure["rule"]) == (True, "protocol", "Assertion")
 
 
+@pytest.mark.long
 def test_a_replay_gives_a_failure_that_varies_several_chances(vsync):
     """The program fails in every third run."""
     command = adapter(
@@ -176,6 +178,7 @@ def test_a_starter_is_written_whole_or_not_at_all(vsync):
     assert [path.name for path in Path().iterdir()] == ["harness.go"]
 
 
+@pytest.mark.long
 def test_assert_conforms_fails_with_the_run():
     with pytest.raises(AssertionError, match=r"(?s)AtMostOnce: .* applies e\d+ at index 2.*vsync replay"):
         assert_conforms(log_program("proposes twice"), "log", output="out", time_limit=0.001, progress=False)
@@ -188,6 +191,7 @@ def test_files_survive_a_restart():
     assert run_scenario(log_program("files", "forgets its log"), LOG, Scenario(3, moves)).failure.rule == "Agreement"
 
 
+@pytest.mark.long
 def test_a_log_is_tested_in_real_time_too():
     settings = Settings(level="log", real_time=True, patience_ms=60_000)
     assert run_scenario(log_program("proposes twice"), settings, Scenario(2, ())).failure.rule == "AtMostOnce"

@@ -47,6 +47,7 @@ def test_a_module_that_a_saved_run_names_is_not_imported(vsync, program, saved):
     assert vsync("replay", saved, "--", *program()) == 0
 
 
+@pytest.mark.long
 def test_a_bug_that_the_recorded_seed_no_longer_hits_is_found_with_another(vsync, program, saved):
     assert vsync("replay", saved, "--", *program(unlucky("seed not in (1000, 2000)"))) == 1
     assert "the run fails with another seed for the nodes (1)" in unwrapped(vsync.out)

@@ -156,6 +156,7 @@ def shrunk(nodes, scenario):
     return [smallest, *reported]
 
 
+@pytest.mark.long
 def test_shrinking_never_reports_a_run_that_is_merely_slow():
     nodes = copies(Sleeps)
     runs = shrunk(nodes, Scenario(3, (Wait(1), *ONCE, Wait(2), *ONCE)))

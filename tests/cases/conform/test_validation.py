@@ -103,6 +103,7 @@ def test_the_runs_of_workers_are_validated_too(vsync, program, conform):
     assert "This is the shortest run that TraceNode has rejected." in vsync.out
 
 
+@pytest.mark.long
 def test_a_signal_during_validation_tells_how_many_runs_were_validated(vsync, program, conform, monkeypatch):
     """The fixed runs are accepted, and Ctrl-C comes while TLC has the others."""
     batches = []
@@ -137,6 +138,7 @@ def test_a_folder_without_a_trace_module_is_an_error(vsync, program, conform):
     assert "spec has no trace module" in unwrapped(vsync.err)
 
 
+@pytest.mark.long
 def test_without_the_option_steps_are_ignored(vsync, program):
     command = program(*RECORDING, FORGETS, ('{"m": message}', '{"m": random.random()}'))
     assert vsync("conform", "--level", "fifo", "--runs", "5", "--json", "--", *command) == 0

@@ -37,6 +37,7 @@ def test_the_long_trace_is_legal_and_exercises_most_guarantees(long_trace: Path)
     assert len(check_result.with_status(Status.HELD)) >= 22
 
 
+@pytest.mark.long
 def test_a_process_of_its_own_says_what_it_took(long_trace: Path) -> None:
     """Decoding and checking read all events. Only checking gives a verdict, and a bad file is an error."""
     decoding, checking = measure_in_subprocess(DECODE, long_trace), measure_in_subprocess(CHECK, long_trace)
@@ -62,6 +63,7 @@ def test_ratios_are_of_traces_in_the_same_time() -> None:
     assert batch.cpu_ratio == pytest.approx(75)
 
 
+@pytest.mark.long
 def test_steps_of_hypothesis_are_counted() -> None:
     """More examples give more steps."""
     assert 0 < hypothesis_steps(1).count < hypothesis_steps(6).count
@@ -80,6 +82,7 @@ def test_the_command_measures_what_it_is_asked_for(long_trace: Path, capsys: pyt
     assert "hypothesis" not in told
 
 
+@pytest.mark.long
 def test_a_long_trace_that_breaks_a_guarantee_is_not_measured(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

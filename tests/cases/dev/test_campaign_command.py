@@ -35,6 +35,7 @@ def test_a_campaign_finds_a_run_that_is_not_the_same_twice(
     assert "the same seed gives two runs that differ from line" in vsync.out
 
 
+@pytest.mark.long
 def test_the_printed_command_repeats_a_failure_that_no_trace_shows(
     vsync: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -38,6 +38,7 @@ def test_the_fuzzer_finds_nothing_in_the_decoders() -> None:
     assert {how for _, how, _ in report.verdicts} == {way.__name__.replace("_", " ") for way in MUTATIONS}
 
 
+@pytest.mark.long
 def test_valid_input_is_accepted() -> None:
     """An encoding that is left as it is, is accepted: the decoders do not refuse everything."""
     report = fuzz.fuzz(3000, seed=3)
@@ -82,6 +83,7 @@ def greeting(data: bytes) -> str:
     return "hello"
 
 
+@pytest.mark.long
 def test_any_decoder_can_be_fuzzed() -> None:
     """The fuzzer takes any decoder with its encoder and samples."""
     more = Decoder(name="greetings", decode=greeting, encode=str.encode, sample=lambda chance: b"hello")

@@ -65,6 +65,7 @@ def test_a_strict_reader_refuses_such_a_byte(tmp_path):
         read_text(path, strict=True)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_tlc_compares_the_strings_of_a_model_in_latin_1_as_written(tmp_path, vsync):
     """One in the configuration equals the same one in any module, and differs from another."""

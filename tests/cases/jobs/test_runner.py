@@ -60,6 +60,7 @@ def test_an_exception_of_a_run_is_raised(cores: int) -> None:
         run_seeds(raise_an_error, range(3), cores=cores)
 
 
+@pytest.mark.long
 def test_a_killed_worker_ends_the_runs() -> None:
     """The report has the runs that were finished before; if there are none, the error is raised."""
     report = run_seeds(die_at_thirty, range(1000), cores=2)

@@ -98,6 +98,7 @@ def test_offline_a_lab_is_won_and_an_exercise_is_solved(vsync, tmp_path):
         student.sees("is not the file that was exported", "#notice")
 
 
+@pytest.mark.long
 def test_an_export_replaces_only_an_earlier_export(vsync, tmp_path):
     """The website of a course may well have a `course.js` of its own."""
     site = tmp_path / "site"

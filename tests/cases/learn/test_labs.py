@@ -79,6 +79,7 @@ def with_messages_of(lesson, moves):
         yield from own or [move]
 
 
+@pytest.mark.long
 def test_each_lab_needs_an_idea_of_its_own():
     """No solution wins a later lab, even with its messages, and none can be played as it is to win an earlier one."""
     for earlier, later in combinations(LABS, 2):

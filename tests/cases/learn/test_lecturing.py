@@ -61,6 +61,7 @@ def test_no_key_leads_back_out_of_a_lesson(lecturer):
     assert lecturer.page.evaluate("location.hash") == "#1.1"
 
 
+@pytest.mark.long
 def test_a_clicker_opens_a_lab_where_its_moves_begin(lecturer):
     lecturer.goes_to("9.4", "A second change")
     for _ in range(100):

@@ -84,6 +84,7 @@ def test_the_form_on_which_the_parsers_differ_is_recognized(text: str, is_ambigu
     assert any(ambiguous_in(text)) == is_ambiguous
 
 
+@pytest.mark.long
 def test_no_text_has_that_form() -> None:
     """Write `(SUBSET S) \\ T`."""
     assert [(place, form) for place, text in written_texts() for form in ambiguous_in(text)] == []

@@ -228,6 +228,7 @@ def test_a_simulation_permits_the_creation_until_it_has_succeeded() -> None:
         assert not any(site.status()["system"] for site in stepped.cluster.sites.values())
 
 
+@pytest.mark.long
 @pytest.mark.sockets
 def test_a_local_cluster_is_created_at_its_first_start_only(tmp_path: Path) -> None:
     program = "import vsync\nasync def main(node):\n    await node.ready(); print('ready')\nvsync.run(main)"

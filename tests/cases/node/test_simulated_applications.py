@@ -46,6 +46,7 @@ def test_one_node_crashes_where_there_is_no_minority(nodes: int, directories: bo
     assert len(started) > nodes
 
 
+@pytest.mark.long
 def test_a_seed_gives_the_same_run_byte_for_byte() -> None:
     """Another seed gives another run."""
     one, again, other = (simulate(counting({}), seed=seed, faults=crashes(2), seconds=20) for seed in (1, 1, 2))

@@ -147,6 +147,7 @@ def test_the_machines_of_the_protocols_run_before_even_the_longest_tests(run, tm
     assert re.findall(r"PASSED \S+::(\S+)", run(TIERS, ""))[:2] == ["test_flush", "test_chosen"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("selection", ["", "-k machine"])
 def test_each_worker_begins_with_its_share_of_the_machines(selection, run, tmp_path):
     """An idle worker steals only from the end of another's tests, and leaves it two."""
@@ -185,6 +186,7 @@ def test_failing(): assert False
     assert stored[f"{CORE}::test_parent"] >= 0.45
 
 
+@pytest.mark.long
 def test_an_effort_makes_searches_longer_and_fresh_and_its_seed_repeats_them(run):
     tests = """
 from hypothesis import given, strategies

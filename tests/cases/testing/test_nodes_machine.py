@@ -69,6 +69,7 @@ def test_a_restore_goes_back_to_the_last_backup_that_succeeded(daemons: bool, ev
     assert state.acknowledged == 2
 
 
+@pytest.mark.long
 def test_a_run_with_a_restore_does_not_depend_on_the_wall_clock() -> None:
     def watermarks() -> dict[str, int]:
         with RestoredTill() as state:

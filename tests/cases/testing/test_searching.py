@@ -44,6 +44,7 @@ def seller(kind: str, state=Sold):
     return sell
 
 
+@pytest.mark.long
 def test_a_failing_run_is_reduced_to_the_faults_that_it_needs(tmp_path) -> None:
     """The correct one holds. CBCASTs need no fault to fail, and a state that is not loaded needs one."""
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from models.toolkit.test_toolkit import Toolkit
 from vsync import tools
 
@@ -35,6 +37,7 @@ def test_a_gate_that_closes_during_a_transaction_refuses_its_next_lock():
     assert "cannot lock" in str(state.history.calls[0].error)
 
 
+@pytest.mark.long
 def test_an_abandoned_lock_is_free_once_all_members_have_left():
     """In a long split, each member loses its session and ends. The next ones have the log, but locks are not in it."""
     state = Toolkit()

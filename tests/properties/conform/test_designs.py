@@ -50,6 +50,7 @@ def test_a_scripted_run_shows_the_bug(executable, name):
     assert failure.rule == bug.breaks
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["sequencer.counts_late_promise", "ring.only_owner_lowers_aru"])
 def test_the_runs_with_secrets_find_what_needs_two_faults_that_fit_together(executable, monkeypatch, name):
     monkeypatch.setattr("vsync.conform.batches.SHRINK_RUNS_MAX", 0)

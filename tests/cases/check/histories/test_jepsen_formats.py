@@ -134,6 +134,7 @@ def test_compressed_data_may_be_cut_off_between_two_entries(tmp_path):
     assert check_jepsen(path, allow="cut-off")
 
 
+@pytest.mark.long
 def test_damaged_files_get_a_verdict_or_a_message(tmp_path):
     """Seeded fuzzing: nothing raises, whatever is inserted, removed or swapped."""
     chance, path, statuses = Random(effort.seed()), tmp_path / "history", set()

@@ -68,6 +68,7 @@ def test_a_pin_gives_only_a_note(vsync, spec, limit, note):
     assert vsync.json["models"][0]["as_expected"]
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_random_runs_are_kept_and_missed_cases_and_premises_give_only_notes(vsync, spec):
     define(spec, "NeverTwoInv == x # 2")
@@ -79,6 +80,7 @@ def test_random_runs_are_kept_and_missed_cases_and_premises_give_only_notes(vsyn
     assert "Note: No run reaches the case NeverTwoInv." in vsync.out
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_constant_may_replace_what_the_fix_of_a_bug_names(vsync, spec):
     table = spec / "models.toml"
@@ -117,6 +119,7 @@ def test_the_name_of_a_module_is_refused(vsync, tmp_path):
     assert vsync("models", "MCGbcastService", *options) == 0
 
 
+@pytest.mark.long
 def test_the_module_of_an_exported_model_is_named(vsync, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     assert vsync("models", "MCFlushService", "--export", "plain") == 0

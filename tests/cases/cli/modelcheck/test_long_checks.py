@@ -84,6 +84,7 @@ def test_the_full_check_repeats_no_model_that_was_just_pinned(
     assert [(each["resumed"], each["as_expected"]) for each in vsync.json["models"]] == [(True, True)] * 3
 
 
+@pytest.mark.long
 def test_the_recorded_time_is_not_that_of_the_clock(spec: Path) -> None:
     """A busy host does not make a model look expensive."""
     (spec / "results.toml").touch()

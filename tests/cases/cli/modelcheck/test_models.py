@@ -29,6 +29,7 @@ def test_models_are_checked_listed_and_named(vsync: CommandLine, spec: Path) -> 
     assert "All 2 models are as expected." in vsync.out
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_module_selects_its_quick_models(vsync: CommandLine, spec: Path) -> None:
     """A module's quick models are checked. The report counts the others, and says how to check them."""

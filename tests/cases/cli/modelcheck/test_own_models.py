@@ -100,6 +100,7 @@ def test_the_advice_on_other_constants_works(vsync: CommandLine, tmp_path: Path,
     assert "MaxMulticasts = 1" in vsync.out
 
 
+@pytest.mark.long
 def test_the_advice_on_a_module_is_about_the_directory_that_has_it(vsync: CommandLine, tmp_path: Path) -> None:
     """Outside a copy of the specification, a `Service.tla` may be about anything."""
     assert vsync("models", shutil.copy(spec_file("Service.tla"), tmp_path)) == 2

@@ -67,6 +67,7 @@ def test_an_unknown_constant_is_refused_before_the_search(vsync: CommandLine, tm
     assert "CONSTANTS sets spare, but Mine has no such constant" in said(vsync)
 
 
+@pytest.mark.long
 def test_a_constant_of_a_missing_module_is_not_called_unknown(vsync: CommandLine, tmp_path: Path) -> None:
     assert vsync("models", model(tmp_path, "EXTENDS Bounds", "CONSTANTS Top = 3")) == 2
     assert "cannot find the module Bounds" in said(vsync)
@@ -86,12 +87,14 @@ def test_a_further_module_in_a_file_is_not_called_misspelt(vsync: CommandLine, t
     assert "It is a further module in the file Mine.tla: move it into a file Tally.tla" in said(vsync)
 
 
+@pytest.mark.long
 def test_a_property_of_java_is_not_blamed_on_the_constants(vsync: CommandLine, tmp_path: Path) -> None:
     body = TALLY.replace("Naturals", 'Naturals, TLC\nASSUME TLCGet("-Dtlc2.tool.impl.Tool.cdot") = "true"')
     assert vsync("models", model(tmp_path, body)) == 2
     assert said(vsync).endswith("Tool.cdot of Java, and vsync sets no such option: run a newer TLC yourself.")
 
 
+@pytest.mark.long
 def test_a_formula_that_nests_too_deeply_is_not_blamed_on_a_recursion(vsync: CommandLine, tmp_path: Path) -> None:
     deep = "{" * 20_000 + "}" * 20_000
     assert vsync("models", model(tmp_path, f"VARIABLE x\nInit == x = {deep}\nNext == UNCHANGED x")) == 2

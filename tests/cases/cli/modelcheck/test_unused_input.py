@@ -202,6 +202,7 @@ def test_a_view_is_among_the_bounds(spec: Path) -> None:
     assert "one state for each value of Parity" in bounds_of(select(load_models(spec), ["CounterSmall"])[0])
 
 
+@pytest.mark.long
 def test_an_edit_that_no_model_reads_does_not_pass_as_unchanged(vsync: CommandLine, spec: Path) -> None:
     (spec / "results.toml").touch()
     digests = model_digests(including_twins(load_models(spec)), ())

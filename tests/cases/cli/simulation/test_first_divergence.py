@@ -229,6 +229,7 @@ def test_the_replicas_are_compared_however_the_journals_of_a_run_are_named(vsync
     assert "not compared" in vsync.err
 
 
+@pytest.mark.long
 def test_whole_lines_of_the_report_select_and_stop(vsync):
     report = report_of("service", schedule=[("crash", 3, 0.9, 0.5)])
     lines, _, steps = commands_in(report)
@@ -380,6 +381,7 @@ def test_each_of_several_saved_runs_has_its_replicas_compared(vsync):
     assert vsync("replay", folder, "another", *options) == 0
 
 
+@pytest.mark.long
 def test_a_run_that_fails_decides_the_exit_code_beside_one_without_a_verdict(vsync, monkeypatch):
     (_, folder, *options), *_ = commands_in(report_of("plain"))
     shutil.copytree(folder, "another")

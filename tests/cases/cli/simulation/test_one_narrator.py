@@ -130,6 +130,7 @@ def saved(tmp_path, monkeypatch):
     return tmp_path / "saved"
 
 
+@pytest.mark.long
 def test_the_command_of_a_failing_search_shows_its_faults_the_calls_that_collide_and_its_error(vsync, saved):
     """The page of its trace has as many steps."""
     with pytest.raises(AssertionError, match="a deposit is lost") as caught:
@@ -152,6 +153,7 @@ def test_the_command_of_a_failing_search_shows_its_faults_the_calls_that_collide
     assert len(drawn(playbacks_in(saved / "run.html")[0])) == len(captions)
 
 
+@pytest.mark.long
 def test_the_steps_of_a_failing_search_do_not_depend_on_bodies_and_its_hint_names_the_function(vsync, saved):
     """The heading of a journal counts the calls that the steps show, including reads."""
     with pytest.raises(AssertionError, match="a deposit is lost") as caught:

@@ -125,6 +125,7 @@ def test_until_stops_before_a_line_that_makes_no_call(vsync, line, shown):
     assert unwrapped(vsync.out).endswith(f"{shown} Stopped.")
 
 
+@pytest.mark.long
 @pytest.mark.skipif(not hasattr(os, "openpty"), reason="this system has no pseudo-terminals")
 def test_the_debugger_continues_to_the_next_time_that_the_line_runs():
     """After the third time, it goes on to the next journal."""

@@ -152,6 +152,7 @@ def test_a_mistake_is_explained(vsync, words, message):
     assert message in vsync.err
 
 
+@pytest.mark.long
 def test_a_breakpoint_reads_standard_input(program):
     """The replay then goes on, and is still exact."""
     change(program, f"breakpoint()\n        {PUT}")
@@ -161,6 +162,7 @@ def test_a_breakpoint_reads_standard_input(program):
     assert "Replayed exactly" in done.stdout
 
 
+@pytest.mark.long
 @pytest.mark.skipif(not hasattr(os, "openpty"), reason="this system has no pseudo-terminals")
 def test_until_opens_the_debugger_on_a_terminal():
     """`n` goes to the program's next line, and `q` ends all replays."""

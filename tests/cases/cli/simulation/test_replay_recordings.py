@@ -73,6 +73,7 @@ def test_the_replay_has_the_events_of_the_run_in_causal_order(vsync, recorded, l
     assert vsync("check", trace) == 0
 
 
+@pytest.mark.long
 def test_the_setting_steps_writes_what_a_replay_derives(vsync, tmp_path) -> None:
     """With leases, and a view that the stored votes of two crashed nodes decide."""
 

@@ -177,6 +177,7 @@ def test_a_recording_stops_at_a_crash_a_key_or_the_words_of_an_earlier_release(v
     assert vsync.json["stop"]["events"] == [expected]
 
 
+@pytest.mark.long
 def test_times_are_those_of_the_run_although_a_clock_was_wrong(vsync, logs):
     """The sites began after half a second of the simulation, and the crash came at two seconds."""
     assert vsync("replay", logs, "--until", "crash", "--json") == 0

@@ -48,6 +48,7 @@ def test_the_appends_of_a_proposal_arrive_late_or_twice(fault):
         search(Numbering, Settings(level="log", faults=fault, patience_ms=4_000))
 
 
+@pytest.mark.long
 def test_figure_8_of_the_raft_paper_is_found():
     class CountsCopies(LogNode):
         """A new leader appends no entry of its own, and so commits those of earlier terms by counting their copies."""

@@ -130,6 +130,7 @@ def test_a_missing_key_is_read_in_the_first_stage_and_the_trace_says_what_is_wro
     assert "returns None" in vsync.out
 
 
+@pytest.mark.long
 def test_endless_retransmission_costs_points(vsync, tmp_path):
     assert graded(vsync, tmp_path, "causal", "acknowledges_no_retransmission", 6) == 1
     assert "must be silent" in vsync.out
@@ -160,6 +161,7 @@ def test_a_students_work_is_not_overwritten(vsync, tmp_path):
     assert (tmp_path / "causal/node.py").read_text() == "mine"
 
 
+@pytest.mark.long
 def test_packets_to_a_crashed_node_cost_no_points(vsync, tmp_path):
     """The handout allows a program to keep retransmitting to an excluded node."""
     write_solution("flush", tmp_path / "ada")

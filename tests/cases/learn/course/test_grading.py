@@ -323,6 +323,7 @@ def test_programs_that_are_only_named_as_canvas_would_are_graded_apart(names, ar
     assert [*submissions_in(tmp_path)] == (["ada_12"] if are_one else [*names])
 
 
+@pytest.mark.long
 def test_a_missing_compiler_costs_only_the_rows_that_need_it(vsync, monkeypatch):
     monkeypatch.setattr(shutil, "which", lambda command: None)
     write_zip("class.zip", {"ada.py": "raise SystemExit(7)", "zoe.go": "package main"})
@@ -332,6 +333,7 @@ def test_a_missing_compiler_costs_only_the_rows_that_need_it(vsync, monkeypatch)
     assert ("exited with code 7" in ada, "needs Go" in zoe) == (True, True)
 
 
+@pytest.mark.long
 def test_a_student_is_not_advised_to_use_an_option_that_grading_lacks(vsync):
     write("node.py", BEST_EFFORT.replace('say("c1", type="done")', ""))
     assert vsync("grade", "causal", "--stage", "1", "--unconfined") == 1
@@ -532,6 +534,7 @@ def test_the_folder_of_an_assignment_is_no_class(name, vsync):
     assert not looks_like_a_class(Path("mine"), kind, Path("reports"))
 
 
+@pytest.mark.long
 def test_a_run_that_costs_too_much_is_repeated_by_its_stage(vsync):
     """`vsync replay` would pass it."""
     write("node.py", BEST_EFFORT.replace('type="data",', 'type="data", padding=" " * 500,'))

@@ -35,6 +35,7 @@ def test_a_copy_that_does_not_fit_stops_the_grading(source, vsync):
     assert contents_of() == before
 
 
+@pytest.mark.long
 def test_a_failure_on_a_full_disk_gives_no_grade(vsync, monkeypatch):
     """Nobody can tell whether the program would have passed with more room."""
     monkeypatch.setattr(copies, "ROOM_BYTES_MIN", 1 << 60)

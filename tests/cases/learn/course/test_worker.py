@@ -47,6 +47,7 @@ PRINTING = "import logging, sys\nlogging.basicConfig()\ndef say():\n"
 PRINTING += "    print('out'); print('err', file=sys.stderr); logging.error('logged')\n"
 
 
+@pytest.mark.long
 def test_the_output_of_a_run_has_both_streams(vsync):
     """The handler of `logging` was made before the run, and in an earlier stage."""
     Path("store.py").write_text(PRINTING + "async def serve(*_):\n    say(); raise KeyError\n")

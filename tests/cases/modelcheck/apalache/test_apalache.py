@@ -418,6 +418,7 @@ def test_a_run_without_histories_is_no_trace() -> None:
 # ----------------------------------------------------------------------------------- what Apalache is given
 
 
+@pytest.mark.long
 def test_each_model_is_checked_by_tlc_too() -> None:
     """TLC checks the same module, with the same verdict."""
     of_tlc = {model.name: model for model in load_models(spec_directory())}

@@ -52,6 +52,7 @@ def test_deadlocks_are_checked_unless_the_model_says_otherwise_or_is_a_bundled_o
     assert loaded.deadlock is is_checked
 
 
+@pytest.mark.long
 def test_the_names_are_those_of_the_modules_that_bundled_models_run():
     """They are found by their beginning, without reading the tables."""
     modules = {model.module.stem for model in load_models(spec_directory())}

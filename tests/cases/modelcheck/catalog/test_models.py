@@ -266,6 +266,7 @@ def test_a_case_is_not_taken_from_another_protocol(tmp_path: Path, name: str, ex
     assert watching(tmp_path / "MCLive.tla", [name])[0].splitlines()[1] == f"EXTENDS {extended}"
 
 
+@pytest.mark.long
 def test_each_model_that_holds_names_what_it_must_reach() -> None:
     """No model of the specification holds only because nothing happens in it."""
     assert [
@@ -363,6 +364,7 @@ def test_what_is_not_as_expected_is_reported(spec: Path) -> None:
     assert "the planted bug was not found" in printed([not_found])
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_long_model_runs_alone_with_all_the_cores(spec: Path) -> None:
     """Long models run one after the other, each with every core."""
@@ -533,7 +535,7 @@ def runner() -> Iterator[_Runner]:
 
 
 @pytest.mark.java
-@pytest.mark.parametrize("name", sample(IN_CI, *TOLD, *OF_EACH_KIND))
+@pytest.mark.parametrize("name", sample(IN_CI, "MCGbcast_EndsAtOnce", "MCGroups_KeepsTheDead", *OF_EACH_KIND))
 def test_models_of_ci_are_as_expected(name: str, runner: _Runner) -> None:
     """TLC says of the specification what the lists of models say. A planted bug is argued from its run."""
     result = runner.run(IN_CI[name], workers=1)

@@ -66,6 +66,7 @@ def test_the_report_names_the_bundled_tlc_and_its_repairs(vsync: CommandLine, tm
         assert "Checked by the bundled TLC 2.15, with vsync's repairs." in said(vsync)
 
 
+@pytest.mark.long
 def test_a_bundled_model_is_nobodys_own_even_in_a_copy(tmp_path: Path) -> None:
     """It becomes the user's with an edit of its configuration."""
     copy = Path(shutil.copytree(spec_directory(), tmp_path / "spec"))
@@ -248,6 +249,7 @@ def test_a_loop_that_ends_by_stuttering_needs_no_action(tmp_path: Path) -> None:
     assert evaluated(module, config, attrs.evolve(tlc, counterexample=(off, on, off), loops_to=1)).flaw == ""
 
 
+@pytest.mark.long
 def test_a_model_that_ends_its_own_search_is_told_so(vsync: CommandLine, tmp_path: Path) -> None:
     """TLC then reports success, although states are left."""
     (tmp_path / "Count.tla").write_text(

@@ -96,6 +96,7 @@ def holding() -> tuple[Model, ...]:
     return tuple(model for model in load_models(spec_directory()) if model.verdict == "holds")
 
 
+@pytest.mark.long
 def test_each_guarantee_of_each_model_has_a_premise(holding: tuple[Model, ...]) -> None:
     """And `unreached` lists nothing else."""
     kinds = Properties(spec_directory())

@@ -73,6 +73,7 @@ def test_a_model_in_a_table_gets_the_cache(vsync, tmp_path, keys, options):
     assert RESTS in said(vsync)
 
 
+@pytest.mark.long
 def test_a_model_gets_the_cache_on_a_cluster(tmp_path, monkeypatch):
     """The task runs in this process, as it would on a worker."""
     draw(tmp_path, keys="tlc_cache = true")
@@ -135,6 +136,7 @@ def test_only_a_choice_within_a_conjunction_is_drawn_in_each_step(bundled_tlc, t
     assert dice(tmp_path, action).verdict == verdict
 
 
+@pytest.mark.long
 def test_a_search_with_one_worker_makes_the_same_random_choices_each_time(bundled_tlc, tmp_path):
     """The counterexample has three of a thousand numbers."""
     assert dice(tmp_path, "Guarded").counterexample == dice(tmp_path, "Guarded").counterexample

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from support.effort import one_in, sample
+from support.effort import sample
 from vsync.cli import main
 from vsync.files.locate import spec_file, spec_text
 from vsync.modelcheck.proofs.induction import ProofVerdict, check_proof, refute
@@ -18,7 +18,7 @@ MISTAKES = [(proof.name, bug) for proof in PROOFS.values() for bug in proof.plan
 WHOLE = [PROOFS["site_views"], MULTICASTS, GROUPS, PROOFS["state_transfer"], PROOFS["durability"]]
 
 
-@pytest.mark.parametrize("proof", one_in(4, PROOFS.values()), ids=PROOFS)
+@pytest.mark.parametrize("proof", sample(PROOFS.values(), PROOFS["informed"], PROOFS["welcomes"]), ids=PROOFS)
 def test_z3_proves_each_link(proof: Proof, monkeypatch: pytest.MonkeyPatch) -> None:
     """The links about one system have the same run, so only the first is asked about it."""
     if proof.system and proof.name not in ("flush", "informed"):

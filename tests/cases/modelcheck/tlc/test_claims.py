@@ -49,6 +49,7 @@ def light(folder: Path, config: str = "Spec", more: str = "") -> tuple[Path, Pat
     return folder / "Light.tla", folder / "Light.cfg"
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_warnings_and_printed_values_are_reported_and_change_no_exit_code(vsync: CommandLine, tmp_path: Path) -> None:
     """They are also part of a resumed result."""
@@ -92,6 +93,7 @@ def test_a_constraint_limits_what_is_shown(tmp_path: Path, constraint: str, rand
     assert set(reached_in(result.printed)) == {"NotGreenInv", "NotAmberInv"}
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_the_watch_of_a_step_is_not_taken_for_a_constraint_of_the_model(tmp_path: Path) -> None:
     """It excludes no step, so it makes no liveness doubtful."""
@@ -115,6 +117,7 @@ def test_random_runs_check_the_start_of_a_refinement(tmp_path: Path) -> None:
     assert (result.violated, len(result.counterexample)) == ("StartsRedProp", 1)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_random_runs_without_a_step_get_a_warning(tmp_path: Path) -> None:
     """Here the constraint excludes the initial state."""
@@ -122,6 +125,7 @@ def test_random_runs_without_a_step_get_a_warning(tmp_path: Path) -> None:
     assert "No random run" in warning
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_property_of_the_initial_states_is_not_said_to_hold_in_all(vsync: CommandLine, tmp_path: Path) -> None:
     """The report says where to list it instead."""

@@ -294,6 +294,7 @@ def test_a_java_that_refuses_an_archive_is_asked_once_and_one_that_was_killed_ag
     assert not archive.archive_options(find_java(), find_jar(), tmp_path)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_nothing_is_left_of_a_command_that_is_killed_while_it_makes_the_archive(folder, tmp_path):
     prepare_start()

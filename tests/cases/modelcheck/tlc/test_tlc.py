@@ -169,6 +169,7 @@ def test_an_action_property_is_named(spec: Path) -> None:
     assert result.counterexample[-1].action == "Reset"
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_refinement_is_named_although_tlc_gives_only_a_place(spec: Path) -> None:
     """If TLC gives only a place in another module, the only listed property is named."""
@@ -190,6 +191,7 @@ def test_of_several_temporal_properties_the_violated_one_is_found(spec: Path) ->
     assert (len(result.counterexample), result.loops_to) == (4, 1)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_behaviour_may_stutter_forever(spec: Path) -> None:
     """Without fairness, a counterexample may stay in its last state forever."""
@@ -253,6 +255,7 @@ def test_an_error_in_the_specification_has_its_own_verdict(spec: Path, scratch: 
     assert list(scratch.iterdir()) == []
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_modules_are_found_beside_the_module_and_in_the_library(spec: Path, tmp_path: Path) -> None:
     """A generated module in a directory of its own can extend those of the specification."""
@@ -264,6 +267,7 @@ def test_modules_are_found_beside_the_module_and_in_the_library(spec: Path, tmp_
     assert result.verdict is TlcVerdict.HOLDS
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_sany_says_whether_a_module_is_well_formed(spec: Path, scratch: Path) -> None:
     """The parser's exit code ignores semantic errors, so its output is read."""
@@ -374,6 +378,7 @@ def test_a_failed_assertion_makes_its_postcondition_false() -> None:
     assert parsed(framed((2405, 1, place), STATISTICS, FINISHED, exit_code=10)).verdict is TlcVerdict.EVALUATION_ERROR
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_postcondition_is_only_about_the_whole_search(spec: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The check of the start must not get it: the bundled TLC would fail on it. The distributed mode would skip it."""
@@ -499,6 +504,7 @@ def wait_for_java(marker: str, number: int = 1) -> None:
         assert time.monotonic() < deadline, "TLC did not start"
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_run_out_of_time_is_ended(spec: Path, scratch: Path) -> None:
     """After the time limit no Java process and no file is left."""

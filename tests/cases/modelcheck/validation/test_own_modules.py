@@ -234,6 +234,7 @@ Step(e) == x = 3 /\ UNCHANGED x"""
     assert check(vsync, log("run.jsonl", step("Look"))) == 0
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_rejection_shows_the_nearest_message_and_that_there_were_several_states(vsync):
     module(

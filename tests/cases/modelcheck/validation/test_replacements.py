@@ -65,6 +65,7 @@ def test_an_edit_is_named_if_only_a_replaced_definition_uses_it(tmp_path: Path) 
     assert phrases == ["Lease!PromiseTime, which TraceLease replaces by RecordedPromise"]
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_the_report_on_a_history_names_an_edit_that_is_replaced(vsync: Any, tmp_path: Path) -> None:
     """In this Store no write has an effect, so it does not have the accepted history."""
@@ -85,6 +86,7 @@ def test_a_rejection_names_an_edit_that_the_search_does_not_follow(vsync: Any, t
     assert "may miss behaviors that your edit of Store!Call allows" in unwrapped(vsync.out)
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_an_edit_of_delivery_integrity_is_read(tmp_path: Path) -> None:
     """Even in a trace in which each delivery has its multicast."""

@@ -45,6 +45,7 @@ async def test_a_failure_in_the_field_becomes_a_test(live: Live) -> None:
         await asyncio.to_thread(replay, dividing(str, "h"), path)
 
 
+@pytest.mark.long
 def test_a_replay_continues_through_exclusions(tmp_path) -> None:
     """Each node ends with the state that it had."""
 

@@ -121,6 +121,7 @@ def test_parts_of_two_runs_are_refused_as_such(parts, tmp_path):
         merged(tmp_path, [parts[0], other])
 
 
+@pytest.mark.long
 def test_any_selection_of_parts_is_accepted(parts, tmp_path):
     assert len(parts) > 10
     chance = Random(0)
@@ -130,6 +131,7 @@ def test_any_selection_of_parts_is_accepted(parts, tmp_path):
     assert not any(check_file(part).violations for part in parts)
 
 
+@pytest.mark.long
 def test_only_a_log_that_lacks_a_part_is_called_incomplete(tmp_path):
     """It may lack its first part, one in the middle, or its last ones."""
 

@@ -295,6 +295,7 @@ def test_a_join_waits_for_a_slow_donor_although_another_joiner_waits_behind_it()
     assert copies == {"a": ["a"], "b": ["b"]}
 
 
+@pytest.mark.long
 def test_neither_donor_nor_joiner_is_excluded_for_blocking_its_node():
     """Otherwise each join would cause the next."""
 

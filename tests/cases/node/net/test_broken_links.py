@@ -76,6 +76,7 @@ def test_the_oldest_of_five_gives_way_if_it_reaches_only_one_other() -> None:
         assert 1 not in run.view_at(3)
 
 
+@pytest.mark.long
 def test_a_restart_does_not_wait_for_a_first_node_that_reaches_no_majority() -> None:
     """Node 2 would leave the invitation to node 1, and the others to node 2."""
     with Run(5) as run:

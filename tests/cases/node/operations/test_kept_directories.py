@@ -30,6 +30,7 @@ def test_the_operator_is_told_to_keep_a_directory_exactly_while_it_is_needed(cas
     assert all("'kv'" in line and "once `vsync member list 127.0.0.1:" in line for line in operator.warnings)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", seeds(1, 300))
 def test_an_operator_who_does_what_the_command_says_loses_nothing(seed, tmp_path):
     Operator(random_plan(seed), tmp_path).run()
@@ -70,6 +71,7 @@ def test_a_new_voter_counts_in_the_place_of_a_removed_holder(case, tmp_path):
     assert all(first_new in each and "directory that an application" in each for each in operator.warnings)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", seeds(1, 300))
 def test_an_operator_who_changes_several_hosts_loses_nothing(seed, tmp_path):
     ReplacingOperator(*random_changes(seed), tmp_path).run()

@@ -32,6 +32,7 @@ IDLE = Configuration(
 )  # fmt: skip
 
 
+@pytest.mark.long
 def test_each_fault_happens_and_no_guarantee_is_violated() -> None:
     """Runs with many faults have all kinds of them, and still keep the guarantees and settle."""
     happened: Counter[str] = Counter()

@@ -92,6 +92,7 @@ def test_the_sum_is_exact_in_random_runs(seed: int) -> None:
     assert run_nodes(node_configuration_for(seed, "exactly-once"), seed).run.failure == ""
 
 
+@pytest.mark.long
 def test_sessions_ride_out_restarts_of_daemons_and_a_partition() -> None:
     faults = ("daemon_crash", "daemon_crash"), ("isolation",)
     configuration = NodeConfiguration(workload="exactly-once", daemons=True, directories=True, faults=faults)

@@ -54,6 +54,7 @@ def test_a_workload_passes_its_checks(name, daemons):
     assert sum(workload.counts().get(action, 0) for action in workload.PROGRESS) > 5
 
 
+@pytest.mark.long
 def test_members_stop_restarting_while_their_clients_cannot_finish(monkeypatch):
     """On a busy host, the calls of a client take longer than the members stay. That is no lack of progress."""
     monkeypatch.setattr("vsync.testing.campaign.workloads.hosting.STARVED_SECONDS", 2)

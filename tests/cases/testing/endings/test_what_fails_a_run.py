@@ -420,6 +420,7 @@ def test_main_can_skip_its_test() -> None:
         simulate(main, nodes=1)
 
 
+@pytest.mark.long
 def test_slow_shutdowns_do_not_time_out_the_step_of_a_machine() -> None:
     """Each node has its 30 seconds, however many stop in one step."""
 

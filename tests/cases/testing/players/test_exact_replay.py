@@ -51,6 +51,7 @@ def test_a_call_with_credentials_gets_its_answer_although_the_journal_hides_them
     assert (replay.result, replay.player.departure) == ("done", None)
 
 
+@pytest.mark.long
 def test_code_with_one_more_step_replays_through_a_crash(tmp_path):
     """The tolerant player keeps together the notices that came together, such as those of a view change."""
 

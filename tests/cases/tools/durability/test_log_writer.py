@@ -228,6 +228,7 @@ class ListedTable(Table):
         return list(super().checkpoint())
 
 
+@pytest.mark.long
 def test_the_deleted_values_of_a_map_leave_its_log(tmp_path) -> None:
     """But watches can read them for five minutes."""
 

@@ -109,6 +109,7 @@ async def contents(made: dict) -> list:
     return [*carts, (await made["jobs"].counts()).ready, await made["mode"].get(), await made["users"].get("ann")]
 
 
+@pytest.mark.long
 @cluster_test(worlds=("virtual",), remember=True)
 async def test_the_data_of_removed_tools_is_in_every_log_until_they_return(live: Live) -> None:
     """The earlier release restarts from logs that it has written itself, too."""
@@ -122,6 +123,7 @@ async def test_the_data_of_removed_tools_is_in_every_log_until_they_return(live:
     assert await contents((await restarted(live, members, later))[2].tool) == [1, None, 1, "changed", 4]
 
 
+@pytest.mark.long
 @cluster_test(worlds=("virtual",), remember=True)
 async def test_removed_tools_return_node_by_node_with_their_data(live: Live) -> None:
     """Members with and without the tools hand it on. Once they are enabled, a joiner gets their current state."""

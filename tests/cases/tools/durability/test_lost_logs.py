@@ -144,6 +144,7 @@ def test_an_operator_forces_one_restart_and_the_later_log_is_kept():
     run(script)
 
 
+@pytest.mark.long
 def test_the_operator_is_told_that_members_on_new_disks_would_start_empty():
     async def script(tills, cluster):
         address, network = cluster.nodes[4].address, Plug(cluster._wires, "an operator")
@@ -159,6 +160,7 @@ def test_the_operator_is_told_that_members_on_new_disks_would_start_empty():
     run(script)
 
 
+@pytest.mark.long
 def test_an_order_holds_only_for_the_members_that_the_operator_saw():
     """The one with the approved log fails before it has acted. Another, whose log is lost, does not restart."""
 
@@ -240,6 +242,7 @@ def test_the_group_waits_when_the_only_holder_that_missed_a_join_has_continued_a
     simulate(tills.main, nodes=2, faults=faults, seconds=60, directories=True)
 
 
+@pytest.mark.long
 def test_a_member_that_has_missed_restarts_joins():
     """Its log is behind, not ahead."""
 

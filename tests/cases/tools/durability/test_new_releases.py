@@ -155,6 +155,7 @@ def with_queue_at(upgraded):
     return build
 
 
+@pytest.mark.long
 def test_a_new_tool_stays_pending_through_restarts_until_all_have_it():
     """The first restart is from a log that has never seen the tool, and the second from one in which it is pending."""
     program = Program(with_queue_at(upgraded := set()))
@@ -239,6 +240,7 @@ def test_a_damaged_log_keeps_its_name_if_the_other_nodes_are_clients():
     assert errors
 
 
+@pytest.mark.long
 def test_a_tool_that_was_rolled_back_while_pending_still_begins_in_the_era():
     program = Program(with_queue_at(upgraded := set()))
 

@@ -168,6 +168,7 @@ def test_a_node_that_is_paused_again_and_again_is_flapping():
     play(faults, is_idle=True)
 
 
+@pytest.mark.long
 def test_nobody_leaves_if_all_disks_are_slow_in_the_same_bursts():
     """A burst begins and ends at slightly different times at each node, and may outlast the limit for a hung disk."""
 
@@ -435,6 +436,7 @@ def test_a_node_with_a_slow_disk_returns_when_a_majority_needs_it(part):
     play(faults, is_idle=True, daemons=True)
 
 
+@pytest.mark.long
 def test_a_node_stays_out_only_for_a_disk_that_is_slower_than_the_others():
     """Neither a member that keeps crashing, nor a disk that is as slow as all, keeps it from the view."""
 

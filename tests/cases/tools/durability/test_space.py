@@ -157,6 +157,7 @@ class Tags(set):
         return not change[0]
 
 
+@pytest.mark.long
 def test_each_tool_refuses_what_adds_data_and_takes_what_removes_it() -> None:
     """Jobs are worked off, and keys end with their lifetimes and sessions. More room ends the alarm, too."""
 
@@ -231,6 +232,7 @@ def test_overwrites_raise_no_alarm_on_a_disk_that_has_room_for_the_data() -> Non
     run(scenario)
 
 
+@pytest.mark.long
 def test_a_small_service_leaves_a_large_one_on_its_disk_the_room_to_compact() -> None:
     async def scenario(world) -> None:
         large, small = (world.members[name, 1].table for name in ("large", "small"))
@@ -381,6 +383,7 @@ def test_a_joiner_without_room_continues_a_log_that_is_needed(is_longer: bool, c
     run(scenario, size=64 * MIB, daemons=True)
 
 
+@pytest.mark.long
 def test_a_joiner_without_room_drops_its_log_only_after_the_others_have_covered_a_view(caplog, tmp_path) -> None:
     """Its log cannot be continued, because the updates of an item have no order. So at first it stays out."""
 
@@ -436,6 +439,7 @@ def test_the_log_of_an_older_release_is_continued_whole(release: str, tmp_path) 
         assert file.read() == Batch(before.mark, before.checkpoint, [*before.changes, (item, change)])
 
 
+@pytest.mark.long
 def test_a_member_whose_checkpoint_does_not_fit_starts_over_and_ends_its_alarm() -> None:
     """It has joined with a large log. After deletions the data would fit, but not beside that log."""
 

@@ -47,6 +47,7 @@ async def test_it_sends_its_last_answer_although_updates_are_being_rejected(live
     rejecting.cancel()
 
 
+@pytest.mark.long
 @cluster_test(2, worlds=("virtual",))
 async def test_rejected_updates_do_not_leave_an_action_in_doubt_that_it_has_not_begun(live: Live) -> None:
     """Its farewell is not held back with the answers that decline."""

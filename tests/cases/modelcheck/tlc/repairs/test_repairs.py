@@ -231,6 +231,7 @@ def test_a_violation_stands_if_its_random_run_cannot_be_shown(tmp_path):
     assert "such as a function over Nat" in " ".join(result.warnings)
 
 
+@pytest.mark.long
 def test_a_property_without_a_value_in_the_initial_state_is_an_error(tmp_path):
     """TLC ends with the exit code 0 then."""
     model = "\nVARIABLE q\nSpec == q = <<>> /\\ [][q' = <<1>>]_q\nProp == []<>(Head(q) = 1) /\\ <>(Head(q) = 2)"
@@ -240,6 +241,7 @@ def test_a_property_without_a_value_in_the_initial_state_is_an_error(tmp_path):
     assert "Head" in result.message
 
 
+@pytest.mark.long
 def test_fairness_and_a_constant_conjunct_are_not_refused(tmp_path):
     """No finite run violates them. TLC could not translate them all, but need not without a liveness property."""
     model = r"""
