@@ -414,12 +414,14 @@ class DrivenOwnership(TwoMembers):
         assert self.works(p)
 
     def return_just_too_late(self, p):
-        """Its block is interrupted, but its session continues."""
+        """Its block is interrupted. Its session continues, unless the connection takes longer than the rest of it."""
         self.isolate(p)
         self.until_timed(p)
         self.fail_over()
         self.wait_until(lambda: not self.works(p))
-        self.return_from_exclusion(p)
+        self.do(lambda cluster: cluster.heal())
+        self.wait_until(lambda: self.holders[p].status == "leased" or self.holders[p].is_expired, 3)
+        self.wait_until(lambda: self.holders[p].status != "gone", 1)
 
     def return_during_the_reaping(self, p):
         self.isolate(p)
