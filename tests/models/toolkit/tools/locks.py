@@ -242,9 +242,7 @@ class Locks(Tool):
         in_line = [each for each in holds["x"] if each.call.name == "hold"]
         check_first_come_first_served(self, in_line, lambda call: call.life.session and not call["by_lease"])
         for first, second in itertools.pairwise(holds["fragile"]):
-            has_failed = first.error and (
-                first.life.killed < first.ended or isinstance(first.call.error, tools.LockLost)
-            )
+            has_failed = first.error and (first.life.died < first.ended or isinstance(first.call.error, tools.LockLost))
             between = Span(began=first.began, ended=second.began)
             if has_failed and first.life.is_hit(first) and not self._loses_all_members(between):
                 assert any(time < second.began for time in self.freed), f"{second} is not told that {first} failed"
