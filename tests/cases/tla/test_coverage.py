@@ -155,7 +155,7 @@ def test_a_name_means_the_choice_of_a_guard_in_a_branch_that_has_no_other(till):
 def test_no_method_is_taken_for_an_alternative_without_a_name(till):
     specification = till(r"(A /\ Keep) \/ (TRUE /\ x' = 1 /\ y' = 1)")
     assert result(specification)[1] == ["A", "TRUE"]
-    assert specification._running().ask("actions_among", ("A", "TRUE")) == ["A"]
+    assert specification._running().stepper().actions_among(("A", "TRUE")) == ["A"]
 
 
 def test_a_helper_with_a_method_must_be_called_unless_its_actions_are_untested(till):

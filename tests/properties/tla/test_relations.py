@@ -67,7 +67,7 @@ def check_steps(specification, relation, start, edges, chance):
     assert len(states) == len(edges)
     state_of = {}
     for edge in edges:
-        [state_of[edge]] = specification._running().ask("matching", states, named(edge.variables))
+        [state_of[edge]] = specification._running().stepper().matching(states, named(edge.variables))
 
     used = set(relation.leaves.values()) - {""}
     for action in sorted(used | {each.rpartition("!")[2] for each in used}):
