@@ -101,7 +101,6 @@ def _later(number: re.Match[str]) -> str:
     return f'"{number[1]}": {int(number[2]) + 1_700_000_000_000}'
 
 
-@pytest.mark.long
 def test_each_guarantee_says_no_and_yes() -> None:
     """Each guarantee rejects at least two of its own bad traces, and holds in at least one good trace."""
     rejects: defaultdict[str, int] = defaultdict(int)

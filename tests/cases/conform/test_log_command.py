@@ -75,7 +75,6 @@ for line in map(json.loads, sys.stdin):
     return [sys.executable, "-S", "node.py"]
 
 
-@pytest.mark.long
 def test_an_assertion_blames_the_node_and_is_quoted_before_its_stack_trace(vsync):
     command = adapter('print("noise", "panic: the index falls", *range(40), sep="\\n", file=sys.stderr)', "sys.exit(2)")
     assert vsync("conform", "--level", "log", "--time-limit", "1", "--junit", "report.xml", "--", *command) == 1

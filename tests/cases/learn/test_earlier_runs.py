@@ -58,7 +58,6 @@ def test_links_replace_no_run_for_good_and_twenty_runs_are_kept():
         assert len([key for key in server.work.updated({}) if key.startswith("run free: ")]) == 21
 
 
-@pytest.mark.long
 def test_an_exported_site_keeps_the_runs_of_each_tab_and_those_of_0_13_0():
     """The server plays the moves here, in place of Pyodide. The work is in the browser."""
     with served_lessons() as server:

@@ -350,7 +350,6 @@ def test_the_packets_on_links_are_drawn(vsync, tmp_path: Path) -> None:
         assert [(each.source, each.to) for each in arrived if each.label.startswith(kind)] == taken != []
 
 
-@pytest.mark.long
 def test_a_replay_writes_the_page_with_packets_if_it_can(vsync, tmp_path: Path) -> None:
     page = tmp_path / "run.html"
     assert vsync("simulate", "--seed", "3", "--sites", "3", "--processes", "3", "-o", tmp_path / "run.jsonl") == 0

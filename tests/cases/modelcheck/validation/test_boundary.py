@@ -238,7 +238,6 @@ def test_a_trace_without_calls_is_replayed_exactly() -> None:
     assert replay.result() is ReplayResult.EXACT
 
 
-@pytest.mark.long
 @pytest.mark.java
 def test_traces_without_calls_are_accepted_and_their_events_compared() -> None:
     """0.5.0 wrote them, in the simulator and on nodes."""

@@ -157,7 +157,6 @@ def without_empty_chunks(right, self, piece):
     return right(self, replace(piece, chunks=[*filter(None, piece.chunks)]))
 
 
-@pytest.mark.long
 @pytest.mark.java
 def test_a_state_keeps_the_borders_of_its_chunks() -> None:
     """Unless the joiner loads plain bytes. With a donor of 0.7.0, only bytes are compared, and the verdict says so."""

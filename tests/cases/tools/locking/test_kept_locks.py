@@ -115,7 +115,6 @@ def test_others_are_refused_until_the_holder_releases_it(how, log_bytes):
     world.run(restarts)
 
 
-@pytest.mark.long
 @scenario
 async def test_a_grant_that_a_failure_has_caused_is_logged(world):
     await world.at(2, lambda locks: locks.acquire("x", free_on_failure=True))
@@ -127,7 +126,6 @@ async def test_a_grant_that_a_failure_has_caused_is_logged(world):
     assert await world.is_taken()
 
 
-@pytest.mark.long
 @scenario
 async def test_a_release_while_the_service_is_down_takes_effect_when_it_is_back(world):
     await world.at(HOLDER, lambda locks: locks.acquire("x"))
@@ -157,7 +155,6 @@ def test_the_call_after_such_a_release_fails_without_members_as_any_other_does(i
     world.run(lambda: world.at(HOLDER, release_and_ask_again))
 
 
-@pytest.mark.long
 @scenario
 async def test_a_release_that_the_restart_has_lost_is_repeated(world):
     await world.at(HOLDER, lambda locks: locks.acquire("x"))
@@ -166,7 +163,6 @@ async def test_a_release_that_the_restart_has_lost_is_repeated(world):
     assert not await world.is_taken()
 
 
-@pytest.mark.long
 @scenario
 async def test_a_holder_that_was_partitioned_during_the_restart_releases_it(world):
     await world.at(HOLDER, lambda locks: locks.acquire("x"))
@@ -180,7 +176,6 @@ async def test_a_holder_that_was_partitioned_during_the_restart_releases_it(worl
     assert not await world.is_taken()
 
 
-@pytest.mark.long
 @scenario
 async def test_a_late_release_does_not_free_the_next_holder(world):
     await world.at(HOLDER, lambda locks: locks.acquire("x"))
@@ -203,7 +198,6 @@ async def test_the_lock_of_a_member_stays_taken_until_it_is_freed(world):
     assert not await world.is_taken()
 
 
-@pytest.mark.long
 @scenario
 async def test_an_interrupted_block_leaves_its_lock_taken(world):
     async def work(locks):
