@@ -13,6 +13,7 @@ from collections import deque
 from collections.abc import Iterable
 from typing import Any
 
+from support.mutants import CODE
 from vsync import effects
 from vsync.conform.protocol import HARNESS, RUN_STEPS_MAX
 from vsync.conform.reference import Line, ReferenceNode, Speaker, name_of, site_of
@@ -22,7 +23,6 @@ from vsync.protocols.link import Links
 from vsync.protocols.site_views import JOIN, SiteViewsMachine
 from vsync.site.layers import as_view
 from vsync.types import Address, MessageId, SiteView, View
-from vsync_dev.mutants.catalogue import CODE
 
 _PACKET, _STATE = b"p", b"s"
 

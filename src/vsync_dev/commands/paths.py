@@ -3,7 +3,7 @@
 TLC computes the state graph of each model. The command chooses *schedules*, lists of actions that together take every
 step of the graph, and runs them on the code, one action at a time. After each action, every variable of the
 specification and every packet in flight must have TLC's value, and the code must offer exactly the steps that the
-specification allows. With `--mutants`, the schedules also run on code with planted bugs, those of `vsync_dev.mutants`.
+specification allows. With `--mutants`, the schedules also run on code with planted bugs, from `vsync.sim.mutants`.
 
 JSON: `models`, a list of objects: `model`, `checks`, `note`, `states`, `edges`, `covered` (edges that the
 schedules take), `schedules`, `steps`, `seconds`, and `difference`, null or an object with `schedule`, `step` (a

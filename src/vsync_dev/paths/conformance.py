@@ -12,8 +12,8 @@ from typing import Any
 
 from attrs import frozen
 
-from vsync.sim.mutants.planting import Mutant
-from vsync_dev.mutants.catalogue import MUTANTS
+from vsync.sim.mutants import abcast, cbcast_lists, flush, gbcast, site_views  # noqa: F401 (they register mutants)
+from vsync.sim.mutants.planting import MUTANTS, Mutant
 from vsync_dev.paths.graph import Graph, Walk, cover
 from vsync_dev.paths.harness import Difference, follow
 from vsync_dev.paths.models import PathModel

@@ -5,6 +5,7 @@ import json
 
 import pytest
 
+from support.mutants import CODE
 from support.searches import searched_runs
 from support.textbook_node import program_for
 from vsync.check import check_file
@@ -17,7 +18,6 @@ from vsync.conform.protocol import HARNESS, Packet
 from vsync.conform.reference import ReferenceNode, Speaker
 from vsync.conform.results import play, trace_file
 from vsync.conform.slicing import sliced
-from vsync_dev.mutants.catalogue import CODE
 
 VIEWS, CBCAST = Settings(level="views"), Settings(level="state", primitives=["cbcast"])
 ANSWER_FIRST = (Delay("n1", "n3", 2), Multicast("n1"), Wait(1), Multicast("n2"))

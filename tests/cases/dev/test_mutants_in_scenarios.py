@@ -12,13 +12,13 @@ from collections.abc import Callable
 
 import pytest
 
+from support.mutants import CODE
 from support.scenarios import run_steps
 from vsync.messages import FailProcess, GroupChange, LeaveGroup, Message
 from vsync.protocols.abcast import AbcastMachine
 from vsync.protocols.groups import GroupsMachine
 from vsync.sim.mutants.planting import Planting
 from vsync.types import Address
-from vsync_dev.mutants.catalogue import CODE
 
 ANSWERED_BY_CBCAST = """
 the system begins with 1.1, 2.1 and 3.1

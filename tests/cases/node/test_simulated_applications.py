@@ -9,12 +9,12 @@ import pytest
 
 import vsync
 from support import effort
+from support.mutants import CODE
 from support.node_clusters import Member, counting
 from vsync import tools
 from vsync.check.checker import GuaranteeViolated
 from vsync.errors import VsyncError
 from vsync.testing import crashes, simulate
-from vsync_dev.mutants.catalogue import CODE
 
 
 @pytest.mark.long

@@ -18,6 +18,7 @@ from models.system.recording import Run, WatchedWorld
 from models.system.schedules import Step
 from models.system.situations import Situation
 from support import effort, machines
+from support.mutants import CODE
 from support.rejections import assert_edits_were_read
 from vsync.cli import main
 from vsync.protocols.groups.calls import GroupsCalls
@@ -25,7 +26,6 @@ from vsync.sim.environment.moves import MOVES, move_name
 from vsync.sim.replaying.replay import Replay, ReplayResult
 from vsync.site import Site
 from vsync.traces.format import open_trace
-from vsync_dev.mutants.catalogue import CODE
 
 SAVED = Path(".hypothesis", "traces").absolute()
 RUNS = effort.runs(60, 400)

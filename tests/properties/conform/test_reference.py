@@ -9,6 +9,7 @@ import pytest
 from hypothesis.internal.conjecture.data import ConjectureData
 
 from support import effort
+from support.mutants import CODE
 from support.textbook_node import TextbookNode, program_for
 from vsync.conform import Scenario, Settings, reference
 from vsync.conform.batches import Batch, each_draw
@@ -30,7 +31,6 @@ from vsync.conform.moves import (
 )
 from vsync.conform.reference import ReferenceNode
 from vsync.conform.results import play
-from vsync_dev.mutants.catalogue import CODE
 
 
 def search(settings, runs, node=ReferenceNode):

@@ -14,12 +14,12 @@ from pathlib import Path
 import pytest
 
 from support import effort
+from support.mutants import MUTANTS
 from vsync.errors import EngineError, InputError
 from vsync.files.locate import module_folders, spec_file
 from vsync.modelcheck.tla.values import Function, as_text, function, read_value, record
 from vsync.modelcheck.tlc.tlc import TlcVerdict, run_tlc
 from vsync.protocols.flush import FlushMachine
-from vsync_dev.mutants.catalogue import MUTANTS
 from vsync_dev.paths.conformance import Schedules, first_difference, killed_by, mutants_of, schedules_of
 from vsync_dev.paths.graph import State, Step, Walk, cover, read_graph
 from vsync_dev.paths.harness import Harness

@@ -19,6 +19,6 @@ There is one module for each protocol, and importing it adds its mutants to the 
 mutants in the simulator.
 
 Planted bugs of nodes and tools are in `vsync.testing.campaign.mutants`, and the beginners' mistakes of the lessons in
-`vsync.learn.mistakes`. The mutants of the remaining protocols are in `vsync_dev.mutants`, and the tests that have to
-catch each mutant in `tests/cases/dev/test_mutants.py`.
+`vsync.learn.mistakes`. The mutants of the remaining protocols are in `tests/support/mutants`, and the tests that
+have to catch each mutant in `tests/cases/dev/test_mutants.py`.
 """

@@ -14,6 +14,7 @@ from hypothesis import strategies as st
 
 from models.runs.recorded.groups import FIRST, GROUP, ONE, SECOND, THIRD, THREE, TWO
 from models.runs.recorded.scripted import ScriptedRun
+from support.mutants import CODE
 from vsync.messages import DirectoryShown, DirectoryWithDeparted, FailProcess, Message
 from vsync.modelcheck.validation.protocol import check_protocol_with_tlc
 from vsync.node.site.old_recordings import restore_bugs_of_groups
@@ -23,7 +24,6 @@ from vsync.sim.environment import moves
 from vsync.site import Site
 from vsync.testing import simulate
 from vsync.types import NUMBER_MAX, Address, MessageId, View
-from vsync_dev.mutants.catalogue import CODE
 
 PROCESSES = st.builds(Address.process, st.sampled_from((ONE, TWO)), st.integers(1, 20) | st.just(NUMBER_MAX))
 

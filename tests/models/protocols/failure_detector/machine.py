@@ -5,7 +5,7 @@ partitions cause only rarely. Time passes in *ticks* of half a period, so that s
 Each rule ends by letting some ticks pass. The system's model runs several detectors together.
 
 Spec: FailureDetector.
-Mutants: ``vsync_dev.mutants.failure_detector``.
+Mutants: ``support.mutants.failure_detector``.
 """
 
 from __future__ import annotations

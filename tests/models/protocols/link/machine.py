@@ -5,7 +5,7 @@ the links must finish without help. That is checked after many rules, and not on
 or heartbeat would get a stalled link going again.
 
 Spec: Link.
-Mutants: ``vsync_dev.mutants.link``; MCLink_Bugs.
+Mutants: ``support.mutants.link``; MCLink_Bugs.
 """
 
 from __future__ import annotations

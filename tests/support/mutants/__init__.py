@@ -1,9 +1,9 @@
 """All mutants of the code: those here, those of `vsync.sim.mutants`, and the broken decoders of the fuzzer."""
 
+from support.mutants import cbcast, failure_detector, link
 from vsync.sim.mutants import abcast, cbcast_lists, flush, gbcast, groups, site_views, state_transfer
 from vsync.sim.mutants.planting import MUTANTS
 from vsync_dev.fuzz.planted import BUGS
-from vsync_dev.mutants import cbcast, failure_detector, link
 
 __all__ = ["CODE", "MODULES", "MUTANTS"]
 
