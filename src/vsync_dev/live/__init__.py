@@ -18,8 +18,7 @@ does not survive its driver. `commands` is how a driver asks a running member fo
 
 `compared` and `paired` measure beside other systems (`peers`) or another release. The contestants take turns, because
 the speed of a shared host drifts: measured one after the other, the same program could seem to have become slower.
-`recording_cost` compares nodes with and without the setting `record` in the same way. `other_release` starts a member
-program under another release.
+`other_release` starts a member program under another release.
 
 Three modules stand in for a network. `proxies` makes partitions on the loopback interface, without root. `hosts` puts
 each node into a network namespace of its own, and `delay_line` adds delay and loss between those. `faulty_disk`

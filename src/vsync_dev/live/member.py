@@ -97,15 +97,12 @@ async def bursts(kind: str, node: Node) -> None:
             took.append(round(time.monotonic() - struct.unpack_from("d", event.body)[0], 7))
         return took
 
-    async def processor_seconds() -> float:
-        return time.process_time()
-
     listen()
     async with node.join("g", messages=bytes) as group:
         await _wait_for_all(group, node)
         multicast = _multicast(group, kind)
         print(json.dumps("ready"))
-        await obey({"flood": flood, "latency": latency, "processor": processor_seconds})
+        await obey({"flood": flood, "latency": latency})
 
 
 async def steady(node: Node) -> None:
