@@ -67,9 +67,9 @@ class Divergence:
         return f"schedule {self.schedule} of {self.model}, {self.difference}"
 
 
-def schedules_of(model: PathModel, limit: int | None = None, timeout_seconds: float | None = None) -> Schedules:
+def schedules_of(model: PathModel, limit: int | None = None) -> Schedules:
     """Returns schedules that cover the state graph of a model: all, or ``limit`` of them, evenly spread."""
-    graph = model.graph(timeout_seconds)
+    graph = model.graph()
     walks = tuple(cover(graph))
     chosen = walks if limit is None or limit >= len(walks) else evenly(walks, limit)
     return Schedules(model=model, graph=graph, walks=chosen, all=len(walks))

@@ -50,7 +50,7 @@ class PathModel:
     harness: Callable[[], Harness]
     as_held: Callable[[Value], Value] = _unchanged
 
-    def graph(self, timeout_seconds: float | None = None) -> Graph:
+    def graph(self) -> Graph:
         """Returns the state graph that TLC finds. Raises EngineError if TLC fails or finds a violation."""
         with tempfile.TemporaryDirectory(prefix="vsync-paths-") as scratch:
             dump = Path(scratch) / "graph.dot"
@@ -58,7 +58,6 @@ class PathModel:
                 spec_file(f"{self.module}.tla"),
                 spec_file(f"{self.name}.cfg"),
                 library=module_folders(),
-                timeout_seconds=timeout_seconds,
                 options=("-dump", "dot", str(dump)),
                 brief=True,
             )

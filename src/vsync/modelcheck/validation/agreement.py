@@ -15,7 +15,7 @@ from __future__ import annotations
 import re
 import threading
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, as_completed
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -123,7 +123,6 @@ class SpecCheckResult:
 
 def check_by_spec(
     paths: Sequence[Path | str],
-    guarantees: Iterable[str] | None = None,
     *,
     cores: int | None = None,
     on_done: Callable[[int], None] = lambda traces: None,
@@ -139,7 +138,6 @@ def check_by_spec(
     results = dict(
         checked_by_spec(
             paths,
-            guarantees,
             cores=cores,
             on_done=on_done,
             on_evaluated=on_evaluated,
@@ -153,7 +151,6 @@ def check_by_spec(
 
 def checked_by_spec(
     paths: Sequence[Path | str],
-    guarantees: Iterable[str] | None = None,
     *,
     cores: int | None = None,
     on_done: Callable[[int], None] = lambda traces: None,
@@ -165,16 +162,15 @@ def checked_by_spec(
 ) -> Iterator[tuple[int, SpecCheckResult]]:
     """Yields TLC's verdicts on the traces in files as they become known, each with the index of its file.
 
-    `guarantees` names the guarantees to check. `cores` is the number of cores to use, all if None. `on_done` gets the
-    number of traces that are done; each trace is counted twice, for its service and its protocol events. `on_evaluated`
-    gets, from any thread, the expressions of the specification that protocol events exercise. Setting `stop`, from
-    another thread or a signal handler, ends the checking. All runs of TLC have ended when this function returns. Raises
-    InputError if a trace cannot be used, and EngineError if TLC gives no complete verdicts. `chosen` has the service
-    events to check of each file, if not all. Of the protocol events, only those in the first `prefix` lines of each run
-    are checked. `on_steps` is as for `check_protocol_with_tlc`.
+    `cores` is the number of cores to use, all if None. `on_done` gets the number of traces that are done; each trace is
+    counted twice, for its service and its protocol events. `on_evaluated` gets, from any thread, the expressions of the
+    specification that protocol events exercise. Setting `stop`, from another thread or a signal handler, ends the
+    checking. All runs of TLC have ended when this function returns. Raises InputError if a trace cannot be used, and
+    EngineError if TLC gives no complete verdicts. `chosen` has the service events to check of each file, if not all. Of
+    the protocol events, only those in the first `prefix` lines of each run are checked. `on_steps` is as for
+    `check_protocol_with_tlc`.
     """
     cores = max(1, cores or usable_cores())
-    asked = None if guarantees is None else tuple(guarantees)
     stop = stop or threading.Event()
     parts = _batches(len(paths), cores)
     # The two checks of a long run take turns. Side by side they would save little of its time, and double its memory.
@@ -183,7 +179,7 @@ def checked_by_spec(
         running: dict[Future[Any], int] = {}
         for number, part in enumerate(parts):
             of_part = [paths[index] for index in part]
-            running[pool.submit(check_files_with_tlc, of_part, asked, stop=stop, parts=chosen)] = number
+            running[pool.submit(check_files_with_tlc, of_part, stop=stop, parts=chosen)] = number
             own_cores = cores if len(parts) == 1 else 1
             running[pool.submit(_check_protocol, of_part, stop, on_evaluated, own_cores, prefix, on_steps)] = number
         waiting = Counter(running.values())

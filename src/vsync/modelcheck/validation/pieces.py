@@ -51,7 +51,6 @@ class Replayer:
     jvm: SharedJvm | None = None
     brief: bool = True
     heap_mb: int = HEAP_MB
-    timeout_seconds: float | None = None
     stop: threading.Event | None = None
     on_evaluated: OnEvaluated | None = None
     on_accepted: Callable[[Piece], None] = lambda piece: None
@@ -89,7 +88,6 @@ class Replayer:
                     root,
                     configuration,
                     heap_mb=LARGE_HEAP_MB if self.on_evaluated else self.heap_mb,
-                    timeout_seconds=self.timeout_seconds,
                     library=module_folders(),
                     stop=self.stop,
                     options=("-coverage", "1") if self.on_evaluated else (),

@@ -139,7 +139,6 @@ class ProtocolResult:
 def check_protocol_with_tlc(
     traces: Iterable[Sequence[Line]],
     *,
-    timeout_seconds: float | None = None,
     stop: threading.Event | None = None,
     on_evaluated: OnEvaluated | None = None,
     cores: int = 1,
@@ -150,7 +149,6 @@ def check_protocol_with_tlc(
 
     Args:
         traces: The traces, each as the JSON objects of the lines after its header.
-        timeout_seconds: The time limit for each run of TLC.
         stop: Ends the check when another thread sets it.
         on_evaluated: Called with the expressions that each run of TLC evaluated. This makes TLC slower.
         cores: How many modules may be checked in parallel, if they cannot share a JVM.
@@ -169,7 +167,7 @@ def check_protocol_with_tlc(
     def on_accepted(piece: Piece) -> None:
         on_steps(0, sum(counted[piece.recorded][piece.start : piece.end]))
 
-    replayer = Replayer(timeout_seconds=timeout_seconds, stop=stop, on_evaluated=on_evaluated, on_accepted=on_accepted)
+    replayer = Replayer(stop=stop, on_evaluated=on_evaluated, on_accepted=on_accepted)
     of_writers = [[part for part in counted if part.writer is writer] for writer in writers]
     try:
         _check_modules(replayer, [parts for parts in of_writers if parts], cores)

@@ -125,7 +125,6 @@ class _Numbers:
 
 def check_files_with_tlc(
     paths: Sequence[Path | str],
-    guarantees: Iterable[str] | None = None,
     *,
     stop: threading.Event | None = None,
     parts: Mapping[Path | str, Parts] | None = None,
@@ -135,46 +134,37 @@ def check_files_with_tlc(
     `parts` says what is checked of each file, if not all of it.
     Raises InputError if a trace cannot be used, and EngineError if TLC gives no complete verdicts.
     """
-    options = CheckOptions(guarantees=None if guarantees is None else tuple(guarantees))
 
     def whole(path: Path | str) -> Parts:
         with rereadable(path) as file:
-            return whole_of(FileCheck(file, options))
+            return whole_of(FileCheck(file, CheckOptions()))
 
     traces = [parts[path] if parts else whole(path) for path in paths]
     sequences = [_sequence(each, trace.ending) for trace in traces for each in trace.sequences]
-    results = _results(sequences, None, stop)
+    results = _results(sequences, stop)
     return [trace.together([next(results) for _ in trace.sequences]) for trace in traces]
 
 
 def check_with_tlc(
-    traces: Sequence[Sequence[ServiceEvent]],
-    *,
-    timeout_seconds: float | None = None,
-    stop: threading.Event | None = None,
-    promised: Iterable[str] | None = None,
-    complete: bool = False,
+    traces: Sequence[Sequence[ServiceEvent]], *, promised: Iterable[str] | None = None
 ) -> list[TlcCheckResult]:
     """Checks merged traces with TLC, and returns one verdict for each, in their order.
 
     As with the Python checker, a guarantee is left out if the trace lacks the events that it needs, or if it is checked
-    only where it is `promised`. `complete` says that the traces have every crash and leave. Setting `stop` from another
-    thread ends the checking. Raises EngineError if TLC gives no complete verdicts.
+    only where it is `promised`. Raises EngineError if TLC gives no complete verdicts.
     """
-    whole = Parts([], selected(None, None, promised), ending=Ending(complete=complete))
-    results = _results([_sequence(trace, whole.ending) for trace in traces], timeout_seconds, stop)
+    whole = Parts([], selected(None, None, promised), ending=Ending(complete=False))
+    results = _results([_sequence(trace, whole.ending) for trace in traces], stop=None)
     return [whole.together([result]) for result in results]
 
 
 # ---------------------------------------------------------------------------------------------------- helpers
 
 
-def _results(
-    sequences: Sequence[_Sequence], timeout_seconds: float | None, stop: threading.Event | None
-) -> Iterator[TlcCheckResult]:
+def _results(sequences: Sequence[_Sequence], stop: threading.Event | None) -> Iterator[TlcCheckResult]:
     """Yields the verdict on each sequence, for all formulas whose kinds of events it has."""
     for batch in _batches(sequences):
-        result = _run_batch(batch, timeout_seconds, stop)
+        result = _run_batch(batch, stop)
         warnings = warnings_of(result)
         for sequence, verdict in zip(batch, _verdicts("\n".join(result.printed), batch), strict=True):
             lines = {key: sequence.events[index - 1].event.line for key, index in verdict.first_false.items()}
@@ -206,7 +196,7 @@ def _batches(sequences: Sequence[_Sequence]) -> Iterator[list[_Sequence]]:
         yield batch
 
 
-def _run_batch(batch: Sequence[_Sequence], timeout_seconds: float | None, stop: threading.Event | None) -> TlcResult:
+def _run_batch(batch: Sequence[_Sequence], stop: threading.Event | None) -> TlcResult:
     """Runs TLC once, which prints the verdict on each sequence."""
     with tempfile.TemporaryDirectory(prefix="vsync-") as scratch:
         (Path(scratch) / "RecordedTraces.tla").write_text(_module(batch), encoding="utf-8")
@@ -219,7 +209,6 @@ def _run_batch(batch: Sequence[_Sequence], timeout_seconds: float | None, stop: 
             module,
             config,
             heap_mb=HEAP_MB,
-            timeout_seconds=timeout_seconds,
             library=module_folders(),
             stop=stop,
             frugal=True,
