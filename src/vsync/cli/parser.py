@@ -6,7 +6,7 @@ import difflib
 import re
 import shutil
 import textwrap
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from importlib import import_module
 from typing import NamedTuple, NoReturn
 
@@ -60,11 +60,6 @@ class Command(NamedTuple):
     exit_codes: Mapping[int, str]
     parser: Parser
     run: Callable[[argparse.Namespace, Terminal], Outcome]
-
-
-def all_commands() -> Iterator[Command]:
-    """Yield every command, in the order of `vsync --help` and `vsync dev --help`."""
-    return map(load_command, (*COMMANDS, *DEV))
 
 
 def load_command(name: str) -> Command:

@@ -16,7 +16,7 @@ from support.paths import ROOT
 from vsync import __version__
 from vsync.cli import main
 from vsync.cli.commands import COMMANDS, DEV, GROUPS
-from vsync.cli.parser import all_commands, load_command
+from vsync.cli.parser import load_command
 from vsync.files.locate import traces_directory
 
 TRACES = traces_directory()
@@ -164,8 +164,7 @@ def test_help_imports_no_command() -> None:
 def test_each_help_has_its_own_exit_codes(vsync: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
     """Each command says what its exit code 0 means, and its help lists the codes. The main ones have examples."""
     monkeypatch.setenv("COLUMNS", "80")
-    commands = list(all_commands())
-    assert len(commands) == len(COMMANDS) + len(DEV)
+    commands = [load_command(name) for name in (*COMMANDS, *DEV)]
     assert [command.name for command in commands if 0 not in command.exit_codes] == []
     for command in commands:
         assert vsync(*command.name.split(), "--help") == 0

@@ -13,7 +13,8 @@ import pytest
 
 from support.pages import Page
 from support.paths import ROOT
-from vsync.cli.parser import all_commands
+from vsync.cli.commands import COMMANDS, DEV
+from vsync.cli.parser import load_command
 
 RUN = """
 import json, sys
@@ -84,7 +85,8 @@ def run_installed(installed: Path, folder: Path, *commands: tuple[str, ...]) -> 
 def documented() -> list[tuple[str, ...]]:
     """Return the quick commands of the README and of the help texts, beginning with those that write traces."""
     commands = list(Page(ROOT / "README.md").vsync_commands())
-    commands += [shlex.split(example.partition(" > ")[0])[1:] for each in all_commands() for example in each.examples]
+    examples = [example for name in (*COMMANDS, *DEV) for example in load_command(name).examples]
+    commands += [shlex.split(example.partition(" > ")[0])[1:] for example in examples]
     quick = dict.fromkeys(tuple(words) for words in commands if not (SLOW | NEED_A_NODE | NEED_A_SOLUTION) & {*words})
     return sorted(quick, key=lambda words: words[0] != "simulate")
 

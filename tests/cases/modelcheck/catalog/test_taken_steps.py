@@ -2,6 +2,7 @@
 
 import re
 import shutil
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -12,16 +13,39 @@ from vsync.errors import InputError
 from vsync.files.locate import module_folders, spec_directory
 from vsync.modelcheck.catalog.claimed_steps import claimed_steps
 from vsync.modelcheck.catalog.models import load_models
-from vsync.modelcheck.tla.tla_source import modules_used, resolve
+from vsync.modelcheck.tla.actions import Actions
+from vsync.modelcheck.tla.tla_source import Definition, modules_used, resolve
 from vsync_dev.evidence import Evidence
 from vsync_dev.manual.evidence import table_of
-from vsync_dev.taken_steps import NEXT, actions_of, taken_steps
+from vsync_dev.taken_steps import NEXT, taken_steps
 
 NOT_TAKEN = {
     "StateTransfer": {"Order", "Notice", "Crash"},  # its environment, for which System has the real layers
     "System": {"ForceQuorum"},  # the refinement does not survive it, as the manual says
 }
 CARELESS = "EnrolsFailed MessageToFailed EnrolsFormerMember EnrolsJoiner KillsJoiner KillsNewcomer KillsTwice"
+
+
+def actions_of(directory: Path, module: str, relation: str = "") -> set[str]:
+    """Returns the actions that the next-state relation of a core module offers, or else its choice `relation`."""
+    (path,) = directory.glob(f"*/{module}.tla")
+    actions = Actions(modules_used(path, module_folders(directory)), module, {})
+    relation = relation or NEXT[module]
+    actions.reached(relation)
+
+    def is_choice(definition: Definition) -> bool:
+        if module == "System":  # a step of a layer is one action here, since that layer has its own models
+            below = filter(actions.changes, actions.used_by(definition))
+            if "\\/" not in definition.body or not any(each.module.startswith(module) for each in below):
+                return False
+        # FlushOutside has the faults of the network written out, so it looks like an action.
+        return actions.is_choice(definition) or definition.name == "FlushOutside"
+
+    def offered(choice: Definition) -> Iterator[str]:
+        for each in filter(actions.changes, actions.used_by(choice)):
+            yield from offered(each) if is_choice(each) else [each.name]
+
+    return {name for each in actions.outermost(relation) for name in offered(each)}
 
 
 @pytest.fixture(scope="module")
