@@ -14,7 +14,6 @@ from vsync.conform.moves import SEED_MAX, Scenario, idle_arguments, unknown_node
 from vsync.conform.processes import Processes
 from vsync.conform.repeatability import repeated
 from vsync.conform.results import RunResult, play
-from vsync.conform.slicing import sliced
 from vsync.errors import InputError
 
 REPLAYS_MAX: Final = 20
@@ -101,13 +100,6 @@ def with_other_seeds(command: Sequence[str], passed: RunResult) -> tuple[RunResu
             if count == FEW_SEEDS and (settings.real_time or not seed_matters):
                 break
     return None, count
-
-
-def first_failing(command: Sequence[str], settings: Settings, scenarios: Sequence[Scenario]) -> RunResult | None:
-    """Make these runs, in the same processes if the program can be reset, and return the first that fails."""
-    with Processes(words_of(command), settings.memory_mib) as nodes:
-        runs = (first_run(nodes, settings, scenario) for scenario in scenarios)
-        return next((sliced(run) for run in runs if run.failure), None)
 
 
 def words_of(command: Sequence[str | os.PathLike[str]]) -> list[str]:

@@ -105,14 +105,11 @@ class Knowledge:
 
     Attributes:
         usual_steps: How many steps that run has.
-        eager_senders: The nodes that sent to several others there, in the very step of a request.
     """
 
     def __init__(self, first: list[Step], seed: int = 0) -> None:
         self._seed, self._asked = seed, Counter[str]()
         self.usual_steps = len(first)
-        requests = ((step.node, each[1]) for step in first if (each := signature_of(step)) and is_request(each))
-        self.eager_senders = {node for node, outputs in requests if TO_SEVERAL in outputs}
         self._runs = self._steps = 0
         self._periods: dict[str, int] = {}
         self._silences: dict[Signature, list[int]] = {}
