@@ -27,7 +27,7 @@ The checks, beyond the safety guarantees of ``vsync.check``:
 
 - ``progress`` checks the liveness guarantees while the cluster runs, and ``premises`` tracks when they apply.
 - ``node_logs`` hands a run what its nodes log. An error there fails the run.
-- ``site_memory`` measures the tables of a site, to find leaks, and takes snapshots of its state.
+- ``site_memory`` measures the tables of a site, to find leaks.
 - ``mutants`` and ``script_mutants`` plant bugs in nodes and tools, which the campaign has to notice.
 
 Liveness holds only under premises. Suppose that two of three nodes without data directories crash and restart. They

@@ -17,10 +17,8 @@ from vsync.node.values.events import LOBBY
 from vsync.sim.campaign import KIND, GuaranteeVerdict
 from vsync.testing.campaign.faults import Faults
 from vsync.testing.campaign.premises import RECOVERY_SECONDS
-from vsync.testing.campaign.progress import within
 from vsync.testing.campaign.workloads import WORKLOADS
 from vsync.testing.campaign.workloads.recovery import Durability, Logged
-from vsync.testing.campaign.workloads.workload import node_of
 from vsync.tools import force_recovery
 from vsync.tools.rpc.background import in_background
 
@@ -48,7 +46,7 @@ class RecordedClients:
         self.workload.on_moment = faults.on_critical_moment
         faults.on_fault = lambda kind, numbers: self.workload.fault(kind, *numbers).ok
         self._calm = faults.calm
-        faults.expect_service, faults.expect_client = self._expect_service, self._expect_client
+        faults.expect_service = self._expect_service
         faults.until_busy = lambda: self.workload.until_busy(faults.chance)
         faults.long_seconds = self.workload.LONG_FAULT_SECONDS
         faults.has_logged_service = self._has_logged_service
@@ -105,16 +103,6 @@ class RecordedClients:
         return GuaranteeVerdict(
             guarantee="pauses", cases=len(pauses), sentence=sentence * (seconds > PAUSE_SECONDS_MAX)
         )
-
-    async def _expect_client(self, number: int) -> None:
-        """Wait a while for the clients of a node that has restarted, as an operator would before the next restart."""
-        began = len(self.history)
-
-        def stalled() -> str:
-            later = (each for each in list(self.history)[began:] if each.action in self.workload.PROGRESS)
-            return "" if any(each.outcome == "ok" and node_of(each) == number for each in later) else "stalled"
-
-        await within(STALLED_SECONDS, stalled)
 
     def _has_logged_service(self) -> bool:
         return isinstance(self.workload, Logged) and bool(self.workload.succeeded(*self.workload.PROGRESS))

@@ -96,7 +96,6 @@ class Injector:
         self._down: dict[int, Callable[[], object]] = {}  # what ends the crash of each node
         self.on_fault: Callable[[Fault, Collection[int]], Callable[[], object]] = lambda kind, numbers: lambda: None
         self.expect_service: Callable[[Collection[int]], Awaitable[object]] = lambda numbers: asyncio.sleep(0)
-        self.expect_client: Callable[[int], Awaitable[object]] = lambda number: asyncio.sleep(0)
         self.until_busy: Callable[[], Awaitable[object]] = _at_once
         self.long_seconds = 0.0
         self.has_logged_service: Callable[[], bool] = lambda: False

@@ -1,22 +1,15 @@
-"""What a site keeps: the sizes of its tables, and a snapshot of its whole state.
+"""What a site keeps: the sizes of its tables.
 
-Both look at the objects themselves. So they cover whatever a protocol adds.
+This looks at the objects themselves. So it covers whatever a protocol adds.
 """
 
 from __future__ import annotations
 
-import pickle
 from collections import deque
 from collections.abc import Iterable
 from typing import Any
 
 from vsync.site.linked_site import LinkedSite
-
-
-def snapshot(site: LinkedSite) -> dict[str, bytes]:
-    """The state of a site, by its parts. If nothing has changed, the next snapshot is equal."""
-    parts = {**vars(site.site), "links": site.links, "waiting": site.waiting, "last_data": site.last_data}
-    return {name: pickle.dumps(part) for name, part in parts.items()}
 
 
 def table_sizes(site: LinkedSite) -> dict[str, int]:

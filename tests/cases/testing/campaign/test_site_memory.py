@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pickle
+
 import pytest
 
 from vsync.errors import LocalProtocolError
@@ -9,8 +11,14 @@ from vsync.sim.environment import moves
 from vsync.sim.environment.wrong_calls import WRONG_CALLS, call_wrongly
 from vsync.sim.initial_world import world_of
 from vsync.site import Site
-from vsync.testing.campaign.site_memory import snapshot, table_sizes
+from vsync.testing.campaign.site_memory import table_sizes
 from vsync.types import Address
+
+
+def snapshot(linked) -> dict[str, bytes]:
+    """The state of a site, by its parts. If nothing has changed, the next snapshot is equal."""
+    parts = {**vars(linked.site), "links": linked.links, "waiting": linked.waiting, "last_data": linked.last_data}
+    return {name: pickle.dumps(part) for name, part in parts.items()}
 
 
 def site_with_a_group():
