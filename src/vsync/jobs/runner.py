@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import contextlib
 import threading
-import time
 from collections.abc import Callable, Collection, Generator
 from functools import partial
 from typing import Generic, TypeVar
@@ -27,13 +26,11 @@ class SeedReport(Generic[Seed, Result]):
     Attributes:
         finished: How many runs were finished.
         failures: The failing runs as pairs of seed and result, in the order in which the seeds were given.
-        seconds: The elapsed time.
         error: Why the workers were lost before all runs were finished; empty if they were not.
     """
 
     finished: int = 0
     failures: list[tuple[Seed, Result]] = field(factory=list)
-    seconds: float = 0.0
     error: str = ""
 
 
@@ -68,7 +65,6 @@ def run_seeds(
         Exception: Whatever `work` or `on_result` raises.
     """
     report: SeedReport[Seed, Result] = SeedReport()
-    began = time.monotonic()
     numbered_work = partial(_run_numbered, work)
     results: Generator[tuple[int, Seed, Result], None, None]
     if scheduler:
@@ -90,7 +86,6 @@ def run_seeds(
             raise
         report.error = str(lost)
     report.failures = [failures[index] for index in sorted(failures)]
-    report.seconds = time.monotonic() - began
     return report
 
 

@@ -98,16 +98,15 @@ class Agenda:
         """Choose one of the options at random; None if there are none."""
         return self.chance.choice(options) if options else None
 
-    def at(self, time_ms: int, what: Callable[[], None], *, site: Address | None = None, of_link: bool = False) -> None:
+    def at(self, time_ms: int, what: Callable[[], None], *, site: Address | None = None) -> None:
         """Schedule an event.
 
         Args:
             time_ms: When it happens.
             what: The function to call.
             site: The site that handles the event. The event is deferred while that site is paused or slow.
-            of_link: Whether ``is_done`` ignores the event.
         """
-        self._push(time_ms, call, what, site, of_link)
+        self._push(time_ms, call, what, site, of_link=False)
 
     def _push(self, time_ms: int, what: Callable[[T], None], about: T, site: Address | None, of_link: bool) -> None:
         self.sequence += 1
