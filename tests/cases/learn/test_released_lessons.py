@@ -8,7 +8,6 @@ import tarfile
 
 import pytest
 
-from support.effort import sample
 from support.lessons import ALL
 from support.paths import DATA
 from support.pictures import all_words, playbacks_in
@@ -33,12 +32,12 @@ def events_in(trace):
     return [*map(json.loads, trace.replace('"uniform"', '"abcast"').splitlines()[1:])]
 
 
-@pytest.mark.parametrize("number", sample(range(1, 12), 8))
+@pytest.mark.parametrize("number", range(1, 12))
 def test_its_lessons_can_be_played_and_their_labs_won(released, number):
     assert [*faults_of(lessons_in(released / "lessons")[number - 1], runs=0)] == []
 
 
-@pytest.mark.parametrize("number", sample(range(1, 12), 8))
+@pytest.mark.parametrize("number", range(1, 12))
 def test_a_saved_run_of_each_step_has_the_same_events(released, number):
     """Links and files hold a step, a protocol and moves, so all three keep their meaning."""
     lesson = ALL[number - 1]
