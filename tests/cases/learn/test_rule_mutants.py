@@ -61,8 +61,8 @@ def verdict_of(monkeypatch):
 
 
 def in_turn(name):
-    """The gate has the steps with the fewest mutants and states."""
-    return pytest.param(name, marks=() if name in ("07-views", "10-joining") else pytest.mark.long)
+    """The gate has a step with few mutants and states."""
+    return pytest.param(name, marks=() if name == "07-views" else pytest.mark.long)
 
 
 @pytest.mark.parametrize("name", [in_turn(name) for name in RULES])

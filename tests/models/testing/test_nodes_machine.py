@@ -266,7 +266,7 @@ class Connection:
         return self
 
     def __del__(self) -> None:
-        Connection.closed += 1
+        __class__.closed += 1  # at the exit, the name Connection is gone before its instances
 
     def __repr__(self) -> str:
         return "Connection()"

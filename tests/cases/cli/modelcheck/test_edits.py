@@ -9,6 +9,7 @@ from distributed import LocalCluster
 from rich.text import Text
 
 from support.command_line import CommandLine
+from support.effort import sample
 from vsync.cli.modelcheck import own_models, verify, verify_steps
 from vsync.cli.modelcheck.counterexamples import shortened
 from vsync.files.locate import spec_directory
@@ -128,7 +129,7 @@ def test_an_interruption_before_a_violation_gives_no_verdict(vsync: CommandLine,
     assert vsync("verify", "--cores", "1", "--spec-directory", edited) == 2
 
 
-@pytest.mark.parametrize("place", ["copy", "checkout"])
+@pytest.mark.parametrize("place", sample(["copy", "checkout"], "checkout"))
 def test_the_step_that_the_edit_allows_is_marked(vsync: CommandLine, tmp_path: Path, monkeypatch, place: str) -> None:
     """A flush that leaves out a message is marked, and an empty one of a member that has no message is not."""
     copy = shutil.copytree(spec_directory(), tmp_path / "spec").resolve()
@@ -157,6 +158,7 @@ def test_a_long_counterexample_keeps_its_marked_step(marked: int) -> None:
     assert len(shown) + sum(omitted) == 190
 
 
+@pytest.mark.long
 def test_a_run_that_can_be_drawn_names_the_option(vsync: CommandLine, spec: Path, tmp_path: Path) -> None:
     """The header of the page has the finding, and leaves the bounds to the side."""
     assert vsync("models", "CounterLarge", "--spec-directory", spec) == 0
