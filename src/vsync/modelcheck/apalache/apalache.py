@@ -25,7 +25,6 @@ import itertools
 import os
 import re
 import shutil
-import threading
 import time
 from collections.abc import Mapping
 from functools import partial
@@ -36,7 +35,7 @@ import attrs
 
 from vsync.errors import EngineError
 from vsync.jobs.interrupts import exit_on_signals
-from vsync.modelcheck.apalache.apalache_input import ApalacheInput, input_for
+from vsync.modelcheck.apalache.apalache_input import ApalacheInput
 from vsync.modelcheck.apalache.itf import NoFirstState, read_itf
 from vsync.modelcheck.tla.behaviours import Behaviour
 from vsync.modelcheck.tla.library import missing_module
@@ -128,24 +127,21 @@ def find_apalache(environment: Mapping[str, str] = os.environ) -> tuple[str, ...
 
 def ask(
     command: tuple[str, ...],
-    module: Path | ApalacheInput,
+    given: ApalacheInput,
     question: Question,
     *,
     constants: str,
     step: str,
     timeout_seconds: float | None = None,
-    stop: threading.Event | None = None,
 ) -> ApalacheResult:
-    """Asks Apalache one question about `module`, and returns the answer.
+    """Asks Apalache one question about the `given` modules, and returns the answer.
 
     `constants` names the operator that gives the constants their values, `step` the next-state relation.
 
-    Raises InputError if the module is missing; EngineTimeout and EngineStopped for `timeout_seconds` and
-    `stop`; and EngineError if Apalache came to no verdict or contradicts itself, or if the model has no first state.
+    Raises EngineTimeout for `timeout_seconds`, and EngineError if Apalache came to no verdict or contradicts itself, or
+    if the model has no first state.
     """
-    asked = (constants, step, question.init, question.invariant)
-    given = input_for(module, asked, {}) if isinstance(module, Path) else module
-    run = partial(_run, command, constants=constants, step=step, timeout_seconds=timeout_seconds, stop=stop)
+    run = partial(_run, command, constants=constants, step=step, timeout_seconds=timeout_seconds)
     try:
         return run(given, question)
     except _Rejected as rejected:
@@ -165,7 +161,6 @@ def _run(
     constants: str,
     step: str,
     timeout_seconds: float | None,
-    stop: threading.Event | None,
 ) -> ApalacheResult:
     """Runs Apalache on exactly these modules."""
     started = time.monotonic()
@@ -174,7 +169,6 @@ def _run(
         subject=f"{given.main}, {question.name}",
         program="Apalache",
         deadline=None if timeout_seconds is None else started + timeout_seconds,
-        stop=stop,
     )
     with exit_on_signals(), scratch_directory("vsync-apalache-") as scratch:
         output = scratch / "run"
@@ -209,7 +203,7 @@ def _run(
     if runs_end:
         # Apalache says the same if no run begins. A question without steps tells the two apart.
         first = question._replace(length=0)
-        _run(command, given, first, constants=constants, step=step, timeout_seconds=timeout_seconds, stop=stop)
+        _run(command, given, first, constants=constants, step=step, timeout_seconds=timeout_seconds)
     return ApalacheResult(
         question=question,
         verdict=verdict,

@@ -29,7 +29,6 @@ Spec: `spec/checks/apalache/apalache.toml`.
 """
 
 import re
-import threading
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
@@ -40,7 +39,7 @@ import attrs
 from rich.markup import escape
 from rich.table import Table
 
-from vsync.errors import EngineError, EngineStopped, InputError
+from vsync.errors import EngineError, InputError
 from vsync.files.locate import module_folders
 from vsync.modelcheck.apalache.apalache import (
     ApalacheResult,
@@ -252,12 +251,11 @@ def run_symbolic_models(
     *,
     timeout_seconds: float | None = None,
     on_result: Callable[[SymbolicResult], None] = lambda _: None,
-    stop: threading.Event | None = None,
 ) -> list[SymbolicResult]:
     """Checks each of `models` with Apalache, and returns the results.
 
     If Apalache is not installed, each result is "not run" with the reason. `timeout_seconds` limits each question.
-    Raises EngineError if the file that `VSYNC_APALACHE` names cannot be run, and EngineStopped for `stop`.
+    Raises EngineError if the file that `VSYNC_APALACHE` names cannot be run.
     """
     results = []
     try:
@@ -269,29 +267,25 @@ def run_symbolic_models(
         if command is None:
             result = SymbolicResult(model=model, not_run=missing)
         else:
-            result = _run(command, model, timeout_seconds, stop)
+            result = _run(command, model, timeout_seconds)
         results.append(result)
         on_result(result)
     return results
 
 
-def _run(
-    command: tuple[str, ...], model: SymbolicModel, timeout_seconds: float | None, stop: threading.Event | None
-) -> SymbolicResult:
-    """Asks the questions of one model. If Apalache fails, the result has the reason, unless it was stopped."""
+def _run(command: tuple[str, ...], model: SymbolicModel, timeout_seconds: float | None) -> SymbolicResult:
+    """Asks the questions of one model. If Apalache fails, the result has the reason."""
     answers: list[ApalacheResult] = []
     try:
         given, digest = model.input(), model.digest()
         answer = partial(
-            ask, command, given, constants=model.constants, step=model.next, timeout_seconds=timeout_seconds, stop=stop
+            ask, command, given, constants=model.constants, step=model.next, timeout_seconds=timeout_seconds
         )
         for question in model.questions:
             answers.append(answer(question))
             if answers[-1].verdict is not ApalacheVerdict.HOLDS:
                 break
     except (EngineError, InputError) as error:
-        if stop is not None and stop.is_set():
-            raise
         return SymbolicResult(model=model, answers=tuple(answers), reasons=(str(error),))
     reasons = _reasons(model, answers[-1])
     files = tuple(path.absolute() for name, path in given.files.items() if name in given.texts)
@@ -309,8 +303,6 @@ def _with_start_checked(result: SymbolicResult, answer: Callable[[Question], Apa
     for number, question in enumerate(questions):
         try:
             last = _answer_about_start(question, answer)
-        except EngineStopped:
-            raise
         except (EngineError, InputError) as error:
             claims = " and ".join(map(_claim, questions[number:]))
             return attrs.evolve(result, assumed=(f"Assumed, but not checked: {claims}. {error}",))

@@ -18,15 +18,13 @@ from z3 import Not
 
 from vsync.jobs.interrupts import deferred_signals, deliver_deferred
 from vsync.modelcheck.proofs.effort import EASY, HARD, QUICK, Effort
-from vsync.modelcheck.proofs.language import Action, Formula, Proof, State
+from vsync.modelcheck.proofs.language import Formula, Proof
 from vsync.modelcheck.proofs.picture import Picture, draw
-from vsync.modelcheck.proofs.questions import Kind, Question, questions, questions_of_vacuity, whether_taken
+from vsync.modelcheck.proofs.questions import Kind, Question, questions, questions_of_vacuity
 from vsync.modelcheck.proofs.second_solver import Opinion, second_opinion
 from vsync.modelcheck.proofs.small import constants_of, small_sorts
 
-__all__ = [
-    "Answer", "Kind", "ProofVerdict", "Question", "Report", "check_proof", "questions", "refute", "unneeded", "vacuity",
-]  # fmt: skip
+__all__ = ["Answer", "Kind", "ProofVerdict", "Question", "Report", "check_proof", "questions", "refute"]
 
 SIZES = (2, 3)
 """The numbers of elements of each sort in the small states that are searched for a counterexample."""
@@ -142,35 +140,6 @@ def refute(proof: Proof, bug: str, *, effort: int = 1, timeout_seconds: float | 
                     steps=bound.spent,
                 )
     return None
-
-
-@deferred_signals()
-def unneeded(proof: Proof, *, effort: int = 1, timeout_seconds: float | None = None) -> list[str]:
-    """Returns the invariants that can be left out, one at a time, without breaking the proof."""
-
-    def holds(question: Question) -> bool:
-        bound = Effort(times=effort, timeout_seconds=timeout_seconds)
-        return question.trivial or bool(_decide(question, bound, (*EASY, *HARD))[0] == z3.unsat)
-
-    return [i.name for i in proof.invariants if all(map(holds, questions(proof.without(i.name))))]
-
-
-@deferred_signals()
-def vacuity(
-    proof: Proof,
-    action: Action,
-    s: State,
-    allowed: Sequence[Formula],
-    *,
-    effort: int = 1,
-    timeout_seconds: float | None = None,
-) -> Answer:
-    """Returns whether the action can be taken in some allowed state with at least three processes.
-
-    It holds if such a state was found, and is refuted if there is none among the small ones.
-    """
-    bound = Effort(times=effort, timeout_seconds=timeout_seconds)
-    return _answer(proof, whether_taken(action, s, allowed), bound)
 
 
 # --------------------------------------------------------------------------------------------- one question

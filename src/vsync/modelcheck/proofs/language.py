@@ -434,10 +434,6 @@ class Proof:
         assert any(a.name == mistake.name for a in self.actions), f"{mistake.name} replaces no action"
         return attrs.evolve(self, actions=[mistake if a.name == mistake.name else a for a in self.actions])
 
-    def without(self, invariant: str) -> "Proof":
-        """Returns the variant without one of the invariants."""
-        return attrs.evolve(self, invariants=[i for i in self.invariants if i.name != invariant])
-
 
 def _nothing(*elements: Term) -> Formula:
     return z3.BoolVal(False)

@@ -29,11 +29,6 @@ class Picture:
     broken: str
     sentence: str
 
-    @property
-    def size(self) -> int:
-        """The number of elements."""
-        return sum(map(len, self.elements.values()))
-
     def lines(self) -> list[str]:
         """Returns the picture as lines of text."""
         lines = ["; ".join(f"{sort}: {', '.join(names)}" for sort, names in self.elements.items())]

@@ -34,7 +34,7 @@ from vsync.modelcheck.proofs.language import (
     symbols,
 )
 
-__all__ = ["Kind", "Question", "number_of_questions", "questions", "questions_of_vacuity", "whether_taken"]
+__all__ = ["Kind", "Question", "number_of_questions", "questions", "questions_of_vacuity"]
 
 
 class Kind(enum.StrEnum):
@@ -127,10 +127,10 @@ def questions_of_vacuity(proof: Proof) -> Iterator[Question]:
     s = proof.state()
     holding = (*proof.invariants, *(each.invariant for each in proof.assumes))
     allowed = [*proof.axioms.values(), *(invariant.formula(s) for invariant in holding)]
-    yield from (whether_taken(action, s, allowed) for action in proof.actions)
+    yield from (_whether_taken(action, s, allowed) for action in proof.actions)
 
 
-def whether_taken(action: Action, s: State, allowed: Sequence[Formula]) -> Question:
+def _whether_taken(action: Action, s: State, allowed: Sequence[Formula]) -> Question:
     """Returns the question whether an action can be taken in some state that satisfies the formulas `allowed`."""
     return Question(
         kind=Kind.VACUITY,

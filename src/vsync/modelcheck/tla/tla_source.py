@@ -74,12 +74,11 @@ class Definition:
 
 @attrs.frozen(kw_only=True)
 class Module:
-    """A module. In `plain`, comments are spaces; other units may be inserted at the offset `header_end`."""
+    """A module. In `plain`, comments are spaces."""
 
     path: Path
     text: str
     plain: str
-    header_end: int
     extends: tuple[str, ...]
     definitions: Mapping[str, Definition] = attrs.field(hash=False)
 
@@ -230,7 +229,6 @@ def outline(path: Path, text: str) -> Module:
         path=path,
         text=text,
         plain=plain,
-        header_end=header.end() if header else 0,
         extends=tuple(re.findall(r"\w+", header[1] or "")) if header else (),
         definitions={each.name: each for each in _definitions(path.stem, plain)},
     )
