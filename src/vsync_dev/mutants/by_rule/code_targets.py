@@ -92,6 +92,7 @@ TARGETS: Final = {
             "cases/tools/durability/test_new_releases.py",
             "cases/tools/durability/test_pending_tools.py",
             "cases/tools/durability/test_restart.py",
+            "cases/tools/members/test_level.py",
         ),
     ),
     "Acknowledging": Target(
@@ -101,6 +102,7 @@ TARGETS: Final = {
             "cases/tools/durability/test_entering.py",
             "cases/tools/durability/test_new_releases.py",
             "cases/tools/durability/test_pending_tools.py",
+            "cases/tools/members/test_level.py",
         ),
     ),
     "Checkpoints": Target(
@@ -160,6 +162,7 @@ TARGETS: Final = {
             "cases/tools/coordination/test_clocks.py",
             "cases/tools/locking/test_guards.py",
             "cases/tools/members/test_rollout.py",
+            "cases/node/test_restarts_of_main.py",
         ),
     ),
     "SessionWrites": Target(
@@ -198,6 +201,7 @@ TARGETS: Final = {
             "cases/tools/members/test_session_failures.py",
             "cases/tools/members/test_stopping.py",
             "cases/tools/test_corrected_faults.py",
+            "cases/node/test_restarts_of_main.py",
         ),
     ),
     "Access": Target(
