@@ -13,6 +13,7 @@ Do(x) ==
       [] x[1] = "Ask" -> Ask(x[2])
       [] x[1] = "Vouch" -> Vouch(x[2], x[3])
       [] x[1] = "Leave" -> Leave(x[2])
+      [] x[1] = "LeaveHung" -> LeaveHung(x[2])
       [] x[1] = "Stay" -> Stay(x[2])
       [] x[1] = "Crash" -> Crash(x[2])
       [] x[1] = "Exclude" -> Exclude(x[2])
@@ -35,6 +36,7 @@ FirstIsBack    == FirstLeaves \o Slow({}) \o By("Recover", 1) \o By("Return", 1)
 FirstIsOutside == FirstLeaves \o By("Exclude", 1)
 OthersForget   == By("Forget", 2) \o By("Forget", 3)
 Burst          == Slow(Holder) \o Asks(1)
+SlowRecovers   == FirstLeaves \o Slow({1, 2}) \o By("Lag", 2) \o By("Recover", 1)
 
 (* 2 leaves, and then 1, on the strength of answers to an earlier question. *)
 BothLeave == Slow({2}) \o Asks(2) \o GetsAway(2) \o Slow({1, 2}) \o Asks(1) \o By("Leave", 1)
@@ -52,6 +54,10 @@ Scripts ==
      BurstEnds           |-> Burst \o Slow({}) \o GetsAway(1),
      ForgetsDuringBurst  |-> Burst \o OthersForget \o Slow({}) \o GetsAway(1),
      ForgetsAfterBurst   |-> Burst \o Slow({}) \o OthersForget \o GetsAway(1),
+     ForgetsBeforeAsking |-> Slow(Holder) \o By("Lag", 1) \o Slow({}) \o OthersForget \o By("Ask", 1) \o GetsAway(1),
+     AsksBeforeBurst     |-> By("Ask", 1) \o Vouches(1) \o Slow(Holder) \o By("Lag", 1) \o By("Leave", 1),
+     HangsInBurst        |-> Burst \o By("LeaveHung", 1),
+     HealsUnasked        |-> Slow({1}) \o By("Lag", 1) \o Heals(1),
      TwoBursts           |-> Burst \o Heals(1) \o OthersForget \o Vouches(1)
                                 \o Slow(Holder) \o By("Lag", 1) \o By("Leave", 1),
      OneOfTwoCatchesUp   |-> Slow({1, 2}) \o By("Lag", 1) \o By("Lag", 2) \o Slow({2}) \o By("Forget", 1),
@@ -61,6 +67,9 @@ Scripts ==
      WaitsLongEnough     |-> FirstLeaves \o Slow({}) \o By("Recover", 1) \o By("Recover", 1) \o By("Return", 1),
      RecoversWhileSlow   |-> FirstLeaves \o By("Recover", 1),
      RelapsesWhileAway   |-> FirstLeaves \o Slow({}) \o By("Recover", 1) \o Slow({1}),
+     LastWaryForgets     |-> SlowRecovers \o By("CatchUp", 2) \o By("Forget", 2),
+     LastWaryCrashes     |-> SlowRecovers \o By("Crash", 2),
+     LeavesTwice         |-> FirstIsBack \o FirstLeaves,
      SlowBesideLagging   |-> FirstLeaves \o Slow({1, 2}) \o By("Lag", 2) \o By("Return", 1),
      FastBesideLagging   |-> FirstLeaves \o Slow({2}) \o By("Lag", 2) \o By("Return", 1),
      NeededWhileSlow     |-> FirstLeaves \o By("Crash", 2) \o By("Return", 1),

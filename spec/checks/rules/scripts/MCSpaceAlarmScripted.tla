@@ -15,6 +15,7 @@ Do(x) ==
       [] x[1] = "Report" -> Report(x[2])
       [] x[1] = "Deliver" -> Deliver(x[2])
       [] x[1] = "Compact" -> Compact(x[2])
+      [] x[1] = "Occupy" -> Occupy(x[2], Size[x[2]])
       [] x[1] = "Grow" -> Grow
       [] x[1] = "Delete" -> Delete
 
@@ -31,6 +32,7 @@ Scripts ==
      EndsUnasked      |-> Alarm \o By("Deliver", 1),
      AnotherLeaves    |-> Alarm \o By("Leave", 3),
      FullOneLeaves    |-> Alarm \o By("Leave", 1) \o Grows,
+     OutsiderIsFull   |-> By("Occupy", 2) \o Tells(2),
      JoinsInAlarm     |-> Fills \o Tells(1) \o By("Join", 3) \o Grows,
      JoinsTwice       |-> By("Join", 1),
      SmallDiskJoins   |-> By("Join", 3) \o By("Leave", 1) \o Fills \o Fills \o By("Join", 2),
