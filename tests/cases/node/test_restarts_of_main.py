@@ -281,8 +281,8 @@ def test_a_waiting_worker_whose_lock_is_revoked_is_restarted(has_session):
         if node.number == 3:
             client = tools.Client(node, "s", wait=True)
             await client.call("pay")
-            session = tools.Session(node) if has_session else contextlib.nullcontext()
-            async with session, tools.Semaphores(client).hold("lock") as token:
+            block = tools.Session(node) if has_session else contextlib.nullcontext()
+            async with block as session, tools.Semaphores(client).hold("lock", session=session) as token:
                 tokens.append(token)
                 await waiting(client)
         await asyncio.Event().wait()

@@ -6,9 +6,9 @@ import contextlib
 import pytest
 
 from support.node_clusters import Live, cluster_test, until
-from support.services import logged_services, services, serving
+from support.services import logged_services, of_last_release, services, serving
 from vsync import tools
-from vsync.tools.locking import grace_period
+from vsync.tools.locking import fencing, grace_period
 from vsync.tools.locking.kept_locks import KeptPermits
 from vsync.tools.locking.session_permits import SessionPermits
 
@@ -30,11 +30,12 @@ async def token_of_a_block(client: tools.Client, **options) -> int:
         return permit.claim.token
 
 
-async def restart(member: tools.Service) -> None:
+async def restart(member: tools.Service, build=tools.Semaphores) -> tools.Service:
     member.stop()
     await member.task
-    successor = serving(member.node, lambda service: (tools.Recovery(service), tools.Semaphores(service)))
+    successor = serving(member.node, lambda service: (tools.Recovery(service), build(service)))
     await until(lambda: successor.members)
+    return successor
 
 
 def calls_of(live: Live, method: str) -> list[tuple]:
@@ -174,3 +175,41 @@ async def test_a_grant_is_kept_if_its_claim_is_repeated_to_the_same_group(live: 
     async with holding(client):
         assert interrupted
         assert not releases
+
+
+@pytest.mark.parametrize("build", [tools.Semaphores, of_last_release(tools.Semaphores)], ids=["level 15", "level 14"])
+@one_logged_node
+async def test_a_kept_block_that_ends_while_the_service_is_down_releases_its_lock(live: Live, build) -> None:
+    (a,), client = await logged_services(live, build)
+    async with holding(client):
+        a.stop()
+        await a.task
+    await restart(a, build)
+    (outcome,) = await asyncio.gather(token_of_a_block(client), return_exceptions=True)
+    assert isinstance(outcome, int)
+
+
+@pytest.mark.parametrize("first_grant", ["is overtaken by a restart", "is of an earlier era"])
+@one_logged_node
+async def test_a_second_grant_whose_token_is_lost_is_released_too(live: Live, first_grant: str) -> None:
+    """The token of the first grant does not name it."""
+    members, client = await logged_services(live, tools.Semaphores)
+    is_logged, lost = KeptPermits.is_logged, []
+
+    async def lose_token(permits, attachment) -> None:
+        live.patch.setattr(KeptPermits, "is_logged", is_logged)
+        await permits.until_logged(attachment)
+        lost.append(await restart(members[-1]))
+        raise tools.Unanswered("the members have failed")
+
+    async def end_first_grant() -> None:
+        if first_grant == "is of an earlier era":
+            live.patch.setattr(fencing, "era_of", lambda process: 1 << 29)
+        else:
+            members.append(await restart(members[-1]))
+        live.patch.setattr(KeptPermits, "is_logged", lose_token)
+
+    interrupt_first_wait(live, end_first_grant)
+    (outcome,) = await asyncio.gather(token_of_a_block(client), return_exceptions=True)
+    assert lost
+    assert isinstance(outcome, int)
