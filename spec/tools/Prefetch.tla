@@ -119,8 +119,9 @@ Join(donor) ==
     /\ kept' = [kept EXCEPT ![donor] = AfterJoin(donor)] /\ copy' = NoCopy
     /\ UNCHANGED <<state, ticket, pieces>>
 
-(* The tail fits, but a change in it ends otherwise at the copy, or its     *)
-(* transfer breaks. The joiner drops the copy, and has to join again.       *)
+(* The joiner rejects the tail of `donor`, drops its copy, and has to join  *)
+(* again. The tail fits, but a change in it ends otherwise at the copy, or  *)
+(* its transfer breaks.                                                     *)
 Reject(donor) ==
     /\ phase = "joining" /\ kept[donor].complete /\ Fits(donor)
     /\ kept' = [kept EXCEPT ![donor] = AfterJoin(donor)] /\ copy' = NoCopy

@@ -67,7 +67,7 @@ def models_to_tie(models: Mapping[str, Model]) -> dict[str, Model]:
 
 
 def check_tie(model: Model) -> None:
-    """Raise InputError unless some random runs of a model hold, and take only steps of its module."""
+    """Raise InputError unless a model holds in some of its runs, and takes only steps of its module."""
     with tempfile.TemporaryDirectory() as folder:
         tied = _tied(model, Path(folder))
         result = run_tlc(tied.module, tied.config, library=module_folders(), random=tied.random, brief=True)
@@ -85,5 +85,6 @@ def _tied(model: Model, folder: Path) -> Model:
     steps = f"StepsProp == [][{name}Next{ARGUMENTS.get(name, '')}]_vars"
     module.write_text(f"---- MODULE {module.stem} ----\nEXTENDS {model.module.stem}\n{steps}\n====\n", encoding="utf-8")
     config.write_text(f"{model.config_text}\nPROPERTY StepsProp\n", encoding="utf-8")
-    runs = RandomRuns(runs=10, steps=40, seed=1)
+    # Random runs give no verdict on liveness, so such a model is searched in full.
+    runs = None if model.kind == "liveness" else RandomRuns(runs=10, steps=40, seed=1)
     return attrs.evolve(model, name=name, module=module, config=config, random=runs, reaches=())

@@ -8,6 +8,7 @@ import textwrap
 import pytest
 
 from support import effort
+from vsync import Excluded
 from vsync.node.client import state
 from vsync.node.client.group import Group
 from vsync.node.client.membership import Membership
@@ -77,6 +78,8 @@ MISTAKES = {
     "waiting for a state is no excuse": (Membership.is_progressing, "each.is_waiting", "False"),
     "a holder goes with its joiner": (Holders._note_needed, "if now < end", "if False"),
 }
+TOLD_BY_THE_NODE = {"an exit does not wait", "sys.exit does not wait"}
+"""The node itself raises, since it has ended before its last multicasts have arrived."""
 
 
 def plant(name, monkeypatch):
@@ -92,7 +95,7 @@ def test_a_mistake_is_found_and_the_printed_program_shows_it(name, monkeypatch):
     """The program fails in the same way, and passes once the mistake is gone."""
     plant(name, monkeypatch)
     found = first_failure(PublicApi, 0, 400)
-    assert isinstance(found, AssertionError)
+    assert isinstance(found, Excluded if name in TOLD_BY_THE_NODE else AssertionError)
     program = printed_program(found)
     assert str(error_of(PublicApi, program)) == str(found)
     monkeypatch.undo()
