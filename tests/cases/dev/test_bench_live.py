@@ -275,9 +275,8 @@ def test_a_benchmark_names_the_program_that_it_lacks(tmp_path: Path, monkeypatch
 @pytest.mark.sockets
 @pytest.mark.parametrize("system", [speed.VSYNC, peers.BASELINE], ids=lambda system: system.name)
 @pytest.mark.long
-def test_speed_is_measured(system: speed.System, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_speed_is_measured(system: speed.System) -> None:
     """Latency, throughput and the time of a view change are positive."""
-    monkeypatch.setattr(speed, "STEADY_MESSAGES", 60)
     median, high = system.latency("abcast", 64)
     assert 0 < median <= high
     assert system.throughput("abcast", 1, 64, 1) > 0
