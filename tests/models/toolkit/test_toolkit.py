@@ -30,6 +30,7 @@ import vsync
 from models.api.searching import RUNS_PER_SEARCH, search
 from support import effort
 from vsync.node.supervision import running_groups
+from vsync.tools.locking.lowering import Lowering
 from vsync.tools.members.keeping.keeper import CLOSE_SECONDS
 
 from .deployment import NODES, Deployment
@@ -453,6 +454,17 @@ class Toolkit(RuleBasedStateMachine):
         self.system.settle()
         self._look()
         self.system.settle()
+        assert self.system.wait_until(lambda: not self._lowering()), f"{self._lowering()} never end their lowering"
+
+    def _lowering(self):
+        """Return the members that are changing their grace period. A timer begins that, so no call waits for it."""
+        services = {tool.service for tool in self.system.tools.values()}
+        return [
+            life
+            for service in sorted(services)
+            for life in self.history.members(service)
+            if any(isinstance(each, Lowering) and each for each in life.service._member.states.transient.values())
+        ]
 
     def _check(self):
         """Each error has had its cause, and each tool has kept its promises."""
