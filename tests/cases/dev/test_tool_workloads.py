@@ -100,6 +100,7 @@ def test_the_command_lets_tlc_check_the_steps(capsys) -> None:
     assert json.loads(capsys.readouterr().out)["steps"] > 3
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_tlc_allows_the_steps_of_the_tools_and_not_those_of_broken_ones() -> None:
     """Each of four bugs takes a step that TLC rejects. `test_tool_steps` has the inputs that no workload makes."""

@@ -70,6 +70,7 @@ def test_each_folder_of_traces_has_a_row_with_a_command_for_it() -> None:
     assert [folder for folder, row in rows.items() if f" traces/{folder}/" not in row.blocks[0].text] == []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("example", [with_markers(each) for each in rows_about_traces().values()])
 def test_the_command_for_a_folder_of_traces_works(example: Example, run: Callable[[Example], None]) -> None:
     run(example)

@@ -113,6 +113,7 @@ def entries(student):
     return student.page.locator("#earlier button").all_inner_texts()
 
 
+@pytest.mark.long
 def test_an_entry_says_how_its_run_has_ended_and_opens_at_that_end():
     """The student wins, takes two moves back, and makes another."""
     win = solution_of(ALL[2])
@@ -142,6 +143,7 @@ def test_runs_that_differ_only_in_their_last_move_can_be_told_apart():
         student.looks("earlier-ends")
 
 
+@pytest.mark.long
 def test_a_protocol_that_forbids_some_moves_says_so_and_the_whole_run_stays():
     moves = [*solution_of(ALL[5]), "arrive B>A", "arrive A>B", "arrive A>B"]
     with served_lessons() as server, student_at(f"{server.address}#6.6") as student:
@@ -154,6 +156,7 @@ def test_a_protocol_that_forbids_some_moves_says_so_and_the_whole_run_stays():
         assert student.has_made() == moves
 
 
+@pytest.mark.long
 def test_a_win_stays_a_win_when_its_moves_are_tried_with_the_right_protocol():
     win = solution_of(ALL[2])
     with served_lessons() as server, student_at(f"{server.address}#3.5") as student:

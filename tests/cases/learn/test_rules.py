@@ -177,12 +177,12 @@ HEAD_NEEDED = "Line 1: the rule must begin with Deliverable(m, rank, delivered) 
 @pytest.mark.java
 @pytest.mark.parametrize(("old", "new", "start"), [
     ("<= delivered[r]", "<= delivered[r", "Line 4: the rule ends too early"),
-    ("<=", "≤", "Line 4: TLC cannot read the sign '≤', so type <= in its place"),
+    slow("<=", "≤", "Line 4: TLC cannot read the sign '≤', so type <= in its place"),
     slow("m.time :", "m.time : (* for all", "Line 2: the comment that begins with (* is not closed"),
     slow(None, "", HEAD_NEEDED),
     slow("Deliverable", "Deliverabel", HEAD_NEEDED),
     slow("==", "=", HEAD_NEEDED),
-    ("r = rank", "r == rank", "Line 3: use = here, since == only defines a name"),
+    slow("r = rank", "r == rank", "Line 3: use = here, since == only defines a name"),
     slow("] = delivered", "] == delivered", "Line 3: use = here"),
     slow("+ 1", '+ "1', 'Line 3: the string that begins with " is not closed'),
     slow("delivered[r] + 1", "delivered + 1", "Line 3: TLC cannot evaluate this: an operator for numbers"),
@@ -218,8 +218,8 @@ def test_a_rule_under_which_the_work_is_not_done_does_not_hold(name, old, new, w
 @pytest.mark.java
 @pytest.mark.parametrize(("name", "body", "words"), [
     ("07-views", "list \\o new", "the oldest site crashes, and leaves the view"),
-    ("07-views", "list", "a fourth site joins"),
-    ("03-fifo", "rank = 1 /\\ m.time[rank] = delivered[rank] + 1", "all deliver two messages of p2"),
+    slow("07-views", "list", "a fourth site joins"),
+    slow("03-fifo", "rank = 1 /\\ m.time[rank] = delivered[rank] + 1", "all deliver two messages of p2"),
 ])  # fmt: skip
 def test_a_rule_that_does_only_a_part_of_the_work_is_too_strict(name, body, words):
     """With the second, one view would follow the other without end."""

@@ -79,6 +79,7 @@ def test_a_full_cache_keeps_the_answers_in_use_and_their_states(store, monkeypat
     assert len(store._running()._answers) < 100
 
 
+@pytest.mark.long
 def test_large_states_are_forgotten_although_their_answers_are_small(store, monkeypatch):
     """Each state takes 200 kB or more."""
     monkeypatch.setattr(session, "GROWTH_BYTES_MAX", 20_000_000)

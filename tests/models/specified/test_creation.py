@@ -193,6 +193,7 @@ def test_the_class_follows_its_module():
     search(DrivenCreation, gate=150, long=1200, steps=25)
 
 
+@pytest.mark.long
 def test_one_permission_that_serves_for_all_founders_is_found(monkeypatch):
     may_create = creation.may_create
     monkeypatch.setattr(creation, "may_create", lambda founders: any(may_create([each]) for each in founders))

@@ -358,6 +358,7 @@ def test_the_nodes_follow_the_module():
     search(DrivenKeptLocks, gate=1, long=8, steps=len(CASES) + 1)
 
 
+@pytest.mark.long
 def test_a_holder_that_does_not_wait_for_the_logs_is_found(monkeypatch):
     monkeypatch.setattr(KeptPermits, "until_logged", lambda self, attachment: asyncio.sleep(0))
     monkeypatch.setattr(DrivenKeptLocks, "cases", [("hold", "working", "cancel")])

@@ -188,6 +188,7 @@ def test_the_members_follow_their_module():
     search(DrivenLoggedStop, gate=13, long=100, steps=16)
 
 
+@pytest.mark.long
 def test_a_member_that_allows_no_time_for_the_other_stops_is_found(monkeypatch):
     monkeypatch.setattr(departure, "TOGETHER_SECONDS", 0)
     assert "does not allow the step Leave" in find(DrivenLoggedStop, steps=16)

@@ -204,6 +204,7 @@ def test_the_nodes_follow_their_module():
     search(DrivenNodeRemoval, gate=30, long=240, steps=4)
 
 
+@pytest.mark.long
 def test_a_node_that_raises_the_watermark_after_it_has_asked_to_leave_is_found(monkeypatch):
     monkeypatch.setattr(SiteServices, "_is_being_removed", lambda self: False)
     assert "~ IsBeingRemoved(n)" in find(DrivenNodeRemoval, steps=4)

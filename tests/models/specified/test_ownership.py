@@ -514,6 +514,7 @@ def test_the_nodes_follow_the_module():
     search(DrivenOwnership, gate=1, long=8, steps=len(CASES) + 1)
 
 
+@pytest.mark.long
 def test_a_worker_that_stops_after_its_timeout_is_found(monkeypatch):
     monkeypatch.setattr(keeper, "TRUSTED_PART", 1.1)
     monkeypatch.setattr(DrivenOwnership, "cases", [(DEFAULT, "stay_away")])

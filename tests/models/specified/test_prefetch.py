@@ -353,6 +353,7 @@ def test_the_nodes_follow_their_module():
     search(DrivenPrefetch, gate=8, long=64, steps=55)
 
 
+@pytest.mark.long
 def test_a_donor_that_sends_only_the_ticket_of_its_tail_is_found(monkeypatch):
     def rest_for(self, joiner, replica):
         rest = original(self, joiner, replica)

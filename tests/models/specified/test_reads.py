@@ -285,6 +285,7 @@ def test_the_members_follow_their_module():
     search(DrivenReads, gate=9, long=70, steps=14)
 
 
+@pytest.mark.long
 def test_a_gate_that_overlooks_the_last_event_is_found(monkeypatch):
     monkeypatch.setattr(ReadGate, "is_everywhere", lambda self, seen: seen <= self.everywhere + 1)
     assert "IsDurable" in find(DrivenReads, steps=14)

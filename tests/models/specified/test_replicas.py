@@ -480,6 +480,7 @@ def test_a_member_that_never_vouches_is_found(monkeypatch):
     assert "does not allow the step Waits" in find(DrivenReplicas, steps=20)
 
 
+@pytest.mark.long
 def test_a_joiner_that_is_not_recalled_is_found(monkeypatch):
     monkeypatch.setattr(Doubts, "_recall_joiners", lambda self, entry, stayed: None)
     assert "Recalls differs" in find(DrivenReplicasRecall, steps=12)

@@ -201,6 +201,7 @@ def test_the_members_follow_their_module():
     search(DrivenRollout, gate=5, long=40, steps=14)
 
 
+@pytest.mark.long
 def test_a_restart_that_enables_every_tool_is_found(monkeypatch):
     monkeypatch.setattr(Rollout, "restarted", lambda self, pending: None)
     assert "pending" in find(DrivenRollout, steps=14)

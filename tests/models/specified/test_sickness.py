@@ -288,6 +288,7 @@ def test_the_class_follows_its_module():
     search(DrivenSickness, gate=30, long=240, steps=20)
 
 
+@pytest.mark.long
 def test_a_member_that_vouches_as_soon_as_its_disk_is_fast_is_found(monkeypatch):
     monkeypatch.setattr(
         SicknessMachine, "may_vouch", lambda self, asker, own: not self.may_be_leaving and asker >= 5 * own

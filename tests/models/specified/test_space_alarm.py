@@ -291,6 +291,7 @@ def test_the_classes_follow_their_module():
     search(DrivenSpaceAlarm, gate=40, long=320, steps=30)
 
 
+@pytest.mark.long
 def test_an_alarm_that_ends_without_room_to_spare_is_found(monkeypatch):
     monkeypatch.setattr(Budget, "is_full", lambda self, was_full=False: self.size > 0 and self.headroom < 0)
     assert "does not allow the step Report" in find(DrivenSpaceAlarm, steps=30)

@@ -403,6 +403,7 @@ def test_the_nodes_follow_their_module():
     search(DrivenStateStream, gate=4, long=32, steps=60)
 
 
+@pytest.mark.long
 def test_a_donor_that_applies_updates_while_it_saves_is_found(monkeypatch):
     async def go_on(self, work):
         self._busy = None

@@ -383,6 +383,7 @@ def test_the_nodes_follow_their_module():
     search(DrivenStopping, gate=5, long=40, steps=60)
 
 
+@pytest.mark.long
 def test_a_member_that_begins_an_action_although_a_cohort_stands_by_is_found(monkeypatch):
     monkeypatch.setattr(Life, "_has_cohort", lambda self, request: False)
     assert "does not allow the step Act" in find(DrivenStopping)

@@ -81,6 +81,7 @@ def test_it_ends_the_check_on_a_cluster_too(vsync: CommandLine, edited: Path) ->
     assert len(checked(vsync)) == 1
 
 
+@pytest.mark.long
 def test_some_options_check_all_models(vsync: CommandLine, edited: Path) -> None:
     for option in ("--full", "--changed", "--pin"):
         assert vsync("models", option, "--cores", "1", "--spec-directory", edited, "--json") == 1
@@ -97,6 +98,7 @@ def test_an_interruption_keeps_a_violation(vsync: CommandLine, edited: Path, mon
         assert "The check has stopped after 2 of 3 models." in said(vsync)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("part", ["models", "fixed runs"])
 def test_an_interruption_of_verify_keeps_a_violation(vsync: CommandLine, edited: Path, monkeypatch, part: str) -> None:
     """It may come among the models, or in a later part of the check."""
@@ -113,6 +115,7 @@ def test_an_interruption_of_verify_keeps_a_violation(vsync: CommandLine, edited:
     assert vsync.json["problems"][0].startswith("model B: violates Small")
 
 
+@pytest.mark.long
 def test_an_edit_of_a_model_that_has_not_run_is_not_called_unread(vsync: CommandLine, edited: Path) -> None:
     """The check has stopped before the selected model that reads it."""
     (edited / "Lease.tla").write_text("---- MODULE Lease ----\nEXTENDS Counter\n====\n")

@@ -106,6 +106,7 @@ def test_a_copy_is_too_old_if_vsync_has_changed_what_traces_need(copy, release, 
     assert bool(older_copies.why_too_old(module_folders(copy))) == is_too_old
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_copy_of_no_release_gets_the_remedy_if_tlc_cannot_use_it(vsync, copy):
     """It may have been made between two releases."""

@@ -116,6 +116,7 @@ def test_a_file_of_the_users_is_not_taken_for_the_configuration(vsync: CommandLi
     assert sorted(tmp_path.iterdir()) == before
 
 
+@pytest.mark.long
 def test_a_stack_overflow_names_its_likely_causes(vsync: CommandLine, tmp_path: Path) -> None:
     """The command and the evaluator give the same remedy, and it works."""
     guard = r"(\A block \in 1..20000 : block > n)"

@@ -48,7 +48,7 @@ def run_with(count: int, what: str):
 @pytest.mark.parametrize(
     ("what", "count", "writer"),
     [
-        ("joins", 16, TRACE_STATE_TRANSFER),
+        pytest.param("joins", 16, TRACE_STATE_TRANSFER, marks=pytest.mark.long),
         ("restarts", 6, TRACE_SYSTEM),
         pytest.param("restarts", 16, TRACE_LEASE, marks=pytest.mark.long),
         pytest.param("processes", 20, TRACE_SYSTEM, marks=pytest.mark.long),

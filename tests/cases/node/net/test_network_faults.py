@@ -135,6 +135,7 @@ async def test_gbcasts_among_ten_nodes_survive_the_crash_of_their_coordinator(li
     assert live.supervisor(2).driver.site.multicasts.gathers()
 
 
+@pytest.mark.long
 @cluster_test(10)
 async def test_four_of_ten_are_killed_and_come_back_at_once(live: Live) -> None:
     """Twice. All ten are in one view."""
