@@ -46,6 +46,7 @@ def test_every_action_is_reached() -> None:
     modules = ("Flush", "CbcastLists", "Abcast", "Gbcast", "SiteViews", "Groups", "StateTransfer", "Lease")
     running = {name for name in ACTIONS if name.partition("!")[0] in modules}
     of_nodes = {"SiteViews!Summon", "SiteViews!Testify", "SiteViews!Overrule"}  # see test_site_views, test_quorum_loss
+    of_nodes.add("Lease!Release")  # only with trust_refusals; see test_lease_steps
     at_the_boundary = CALL_ACTIONS | HAND_OVER | {ASK_DELIVERY, CONFIRM_DELIVERY}
     expected = running - OVERRIDDEN - of_nodes | ENVIRONMENT_ACTIONS.keys() | at_the_boundary
     for seed, configuration in product(range(1000), (rough, long_transfers)):  # the loss of a state is rare

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import functools
 import inspect
 import textwrap
 
 import pytest
+from hypothesis.stateful import RULE_MARKER
 
 from models.api.searching import error_of, first_failure, printed_program
 from vsync import tools
@@ -119,12 +121,29 @@ def plant(name, monkeypatch):
     monkeypatch.setattr(function, "__code__", changed[function.__name__].__code__)
 
 
+RARE = {
+    "a join overtakes the withdrawal of a successor": "lose_the_successor",
+    "a member without a sample answers for the time": "lose_the_predecessor",
+}
+"""Each needs one rule with particular arguments, which takes hundreds of runs among all rules."""
+
+
+def with_one_rule(kept):
+    """Return the machine in which the other rules are plain methods."""
+    others = {
+        name: functools.partialmethod(method)
+        for name, method in vars(Toolkit).items()
+        if hasattr(method, RULE_MARKER) and name != kept
+    }
+    return type("Toolkit", (Toolkit,), others)
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("name", [name for name in MISTAKES if "grace" not in name])  # few runs get that far
 def test_a_mistake_is_found_and_the_printed_program_shows_it(name, monkeypatch):
     """The program fails in the same way, and passes once the mistake is gone."""
     plant(name, monkeypatch)
-    found = first_failure(Toolkit, 0, 300)
+    found = first_failure(with_one_rule(RARE[name]) if name in RARE else Toolkit, 0, 300)
     assert isinstance(found, AssertionError)
     program = printed_program(found)
     assert str(error_of(Toolkit, program)) == str(found)

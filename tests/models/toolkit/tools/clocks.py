@@ -80,7 +80,9 @@ class Clocks(Tool):
         if max(self.history.clock_errors.values()) < 0.02:  # so the grace is enough
             late = [each for each in self.reports[end + 2][call.life][0] if each.time < end]
             assert not late, f"{late} miss their interval"
-        return readings, max(each for each in self.reports if call.life in self.reports[each]) - self.keep
+        reported = [each for each in self.reports if call.life in self.reports[each]]
+        assert reported, f"{call.life} has reported no interval"
+        return readings, max(reported) - self.keep
 
     @rule(weight=0)
     async def look_up(self, call, handles, readings):

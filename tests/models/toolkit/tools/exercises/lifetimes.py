@@ -7,7 +7,7 @@ import asyncio
 from support.node_clusters import as_in_run
 from vsync import tools
 
-TTL_SECONDS = 1
+TTL_SECONDS = 2  # eight calls have to fit into two thirds of it, while all other tools are being exercised
 
 
 async def change_ttls(map, life):
