@@ -80,9 +80,9 @@ class Fields:
                     for part in parts:
                         of_modules[part.module].append((field, part))
                 for batch in of_modules.values():
-                    verdicts = accepted_parts([part for _, part in batch], jvm)
-                    for (field, _), is_accepted in zip(batch, verdicts, strict=True):
-                        if not is_accepted:
+                    verdicts = _rejected([part for _, part in batch], jvm)
+                    for (field, _), is_rejected in zip(batch, verdicts, strict=True):
+                        if is_rejected:
                             pending.pop(field, None)
         return sorted(pending)
 
@@ -99,6 +99,15 @@ class Fields:
                 if parts and [part.text for part in parts] != truth:
                     yield parts
                     break
+
+
+def _rejected(parts: Sequence[Recorded], jvm: SharedJvm) -> list[bool]:
+    """Whether TLC rejects each part. One that it cannot evaluate does not show that its field is compared."""
+    try:
+        return [not is_accepted for is_accepted in accepted_parts(parts, jvm)]
+    except InputError:
+        half = len(parts) // 2
+        return _rejected(parts[:half], jvm) + _rejected(parts[half:], jvm) if half else [False]
 
 
 def _checked_lines(run: Sequence[Line]) -> dict[int, tuple[int, Writer]]:
