@@ -29,7 +29,6 @@ def test_the_failure_is_that_of_one_core(program):
     assert shared.steps == alone.steps
 
 
-@pytest.mark.long
 def test_what_fails_only_in_a_worker_is_undecided_and_saved(vsync, program, monkeypatch):
     """A rare race looks the same as copies that disturb each other."""
     monkeypatch.setenv("HARNESS", str(os.getpid()))

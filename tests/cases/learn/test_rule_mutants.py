@@ -60,8 +60,12 @@ def verdict_of(monkeypatch):
     jvm.close()
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("name", RULES)
+def in_turn(name):
+    """The gate has a step with few mutants and states."""
+    return pytest.param(name, marks=() if name == "07-views" else pytest.mark.long)
+
+
+@pytest.mark.parametrize("name", [in_turn(name) for name in RULES])
 def test_each_small_mutation_of_a_rule_is_red_or_right_too(name, verdict_of):
     """The unchanged rule comes last, which shows that the JVM has not simply rejected everything."""
     rule = RULES[name]

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from support.effort import sample
 from support.paths import ROOT
 from vsync.files.locate import spec_directory
 from vsync.modelcheck.proofs.proofs import PROOFS
@@ -89,8 +90,7 @@ def test_no_text_has_that_form() -> None:
     assert [(place, form) for place, text in written_texts() for form in ambiguous_in(text)] == []
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("name", PROOFS)
+@pytest.mark.parametrize("name", sample(PROOFS, "directories"))
 def test_nor_have_the_modules_that_a_proof_generates(name: str) -> None:
     models = proof_models(spec_directory() / "checks" / "apalache" / "apalache.toml")
     wrappers = [text for model in models if model.proof == name for text in model.generated.values()]

@@ -24,8 +24,7 @@ def statuses(vsync, status):
     return [stage["stage"] for stage in vsync.json["grades"][0]["stages"] if stage["status"] == status]
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("name", ASSIGNMENTS)
+@pytest.mark.parametrize("name", effort.sample(ASSIGNMENTS, "causal"))
 def test_the_right_solution_gets_all_points(name, vsync, tmp_path):
     write_solution(name, tmp_path / "ada")
     assert vsync("grade", name, "ada", "--json", "--seed", str(effort.seed()), "--unconfined") == 0, vsync.out

@@ -43,7 +43,6 @@ def validate(vsync: CommandLine) -> int:
     return vsync("conform", *options, "--", sys.executable, "token_node.py")
 
 
-@pytest.mark.long
 def test_a_program_that_makes_other_choices_is_accepted(folder: Path, vsync: CommandLine) -> None:
     """The module says neither which message the holder orders, nor which view is confirmed first, nor when."""
     program = folder / "token_node.py"
