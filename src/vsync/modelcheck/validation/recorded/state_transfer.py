@@ -280,7 +280,7 @@ class _Group:
         return self._joiner(process, self.since[k].get(process, k))
 
     def _known(self, q: str, before: Mapping[str, Any]) -> str:
-        """The number of a joiner as the receiving process knows it; if it does not, the latest number."""
+        """The number of a joiner as the receiving process knows it. Raises ValueError for any other process."""
         if q in before["asked"]:
             return self._joiner(q, before["asked"][q][0])
         for k, joiner in before["pending"]:
