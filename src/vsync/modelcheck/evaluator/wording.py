@@ -3,8 +3,8 @@
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import islice
-from os.path import commonprefix
+from itertools import islice, takewhile
+from operator import eq
 from string import digits
 from typing import Any, Final
 
@@ -86,7 +86,7 @@ def cut(text: str, length: int = VALUE_LENGTH_MAX) -> str:
 
 def _both(first: str, one: str, second: str, other: str) -> Iterator[str]:
     """Yields two texts, each with who has it. If they begin alike for long, they are shown from where they differ."""
-    alike = len(commonprefix([one, other]))  # noqa: RUF071 (these are no paths)
+    alike = sum(takewhile(bool, map(eq, one, other)))
     start = alike - _LEAD_LENGTH if alike > WHOLE_LENGTH_MAX else 0
     for who, text in (first, one), (second, other):
         yield f"{who} has {'...' * bool(start)}{cut(text[start:])}"
