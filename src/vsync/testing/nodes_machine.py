@@ -213,6 +213,8 @@ class NodesMachine(RuleBasedStateMachine):
     def __init_subclass__(cls, **options: Any) -> None:
         """Let the ``TestCase`` of a subclass, which is Hypothesis's usual way to run a machine, call ``search``."""
         super().__init_subclass__(**options)
+        # Older versions of Hypothesis would forget it, and make a plain one.
+        cls.TestCase = super().TestCase  # type: ignore[assignment]
 
         @wraps(cls.TestCase.runTest)
         def run_test(case: Any) -> None:

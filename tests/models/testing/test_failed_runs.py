@@ -14,7 +14,7 @@ from pathlib import Path
 import hypothesis
 import pytest
 from hypothesis.reporting import with_reporter
-from hypothesis.stateful import rule
+from hypothesis.stateful import RuleBasedStateMachine, rule
 
 from support.effort import one_in
 from support.paths import ROOT
@@ -23,6 +23,7 @@ from vsync import tools
 from vsync.cli import main as command
 from vsync.testing import failed_runs, search
 from vsync.testing.nodes_machine import NodesMachine
+from vsync.tla import SpecificationMachine
 
 AT_ONCE = 1e-9
 """A time limit that is over before the first run ends."""
@@ -135,6 +136,11 @@ def test_the_time_limit_ends_a_search_and_says_how_much_was_tried(capsys) -> Non
 
 
 def test_the_test_case_of_a_machine_searches_alike() -> None:
+    """That holds after many other machines too, although older versions of Hypothesis keep only 128 test cases."""
+    of_tla = type("OfTla", (SpecificationMachine,), {})
+    before = of_tla.TestCase
+    assert all(type("Other", (RuleBasedStateMachine,), {}).TestCase for _ in range(200))
+    assert of_tla.TestCase is before
     case = Counting.TestCase()
     case.settings = hypothesis.settings(derandomize=True, stateful_step_count=6)
     with pytest.raises(AssertionError, match="counted twice") as caught:
