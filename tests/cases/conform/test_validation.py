@@ -59,6 +59,7 @@ def taken(result):
     return [(each.node, each.action.action) for each in result.actions]
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_the_verdict_counts_the_steps_of_each_action(vsync, program, conform):
     """A set may be listed in any order, and the program is still deterministic."""

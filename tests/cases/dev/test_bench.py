@@ -69,6 +69,7 @@ def test_steps_of_hypothesis_are_counted() -> None:
     assert 0 < hypothesis_steps(1).count < hypothesis_steps(6).count
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_the_command_measures_what_it_is_asked_for(long_trace: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """Only the named parts are measured, and the JSON has their ratios."""

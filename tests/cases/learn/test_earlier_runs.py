@@ -128,6 +128,7 @@ def test_an_entry_says_how_its_run_has_ended_and_opens_at_that_end():
         student.looks("earlier-win")
 
 
+@pytest.mark.long
 def test_runs_that_differ_only_in_their_last_move_can_be_told_apart():
     start = [f"A multicasts message{number}" for number in range(8)]
     ends = ["arrive A>B", "arrive A>C", "crash A"]

@@ -243,6 +243,7 @@ def test_a_value_of_the_wrong_kind_is_told_in_the_students_words(name, body, sen
     assert found == {"verdict": "not judged", "sentence": sentence}
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_a_missing_unchanged_is_told_with_a_line_of_the_editor():
     rule, _ = rule_and_results("10-joining")

@@ -212,6 +212,7 @@ def test_a_tab_goes_on_from_what_was_done_in_another():
         assert first.has_written() == "an hour of work"
 
 
+@pytest.mark.long
 @in_chromium
 def test_on_a_full_disk_a_reload_shows_the_saved_and_the_unsaved_work(tmp_path):
     """Another course at the same port gets none of it."""

@@ -211,6 +211,7 @@ def test_a_test_whose_assertions_are_never_reached_is_undecided(door):
         run_test_case(Sleeps)
 
 
+@pytest.mark.long
 def test_a_run_that_is_dropped_within_a_task_group_is_no_failure(door):
     async def reject():
         assume(False)

@@ -64,6 +64,7 @@ def test_each_thread_gets_the_answer_to_its_own_question(store):
         list(threads.map(count_from, range(1_000, 5_000, 1_000)))
 
 
+@pytest.mark.long
 def test_a_full_cache_keeps_the_answers_in_use_and_their_states(store, monkeypatch):
     """The first step recurs in each run, and the second never."""
     monkeypatch.setattr(session, "GROWTH_BYTES_MAX", 20_000)
@@ -94,6 +95,7 @@ def test_large_states_are_forgotten_although_their_answers_are_small(store, monk
     assert store._running().evaluator.heap_bytes < 15_000_000
 
 
+@pytest.mark.long
 def test_a_new_jvm_ends_the_oldest_one_without_a_run(store, module, monkeypatch):
     monkeypatch.setattr(session, "SESSIONS_MAX", 2)
     run = store.start()

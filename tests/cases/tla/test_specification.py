@@ -172,6 +172,7 @@ def test_a_run_survives_when_the_states_of_others_are_forgotten(bank, monkeypatc
     bank.start().step("Tick", {"by": 1}, {"clock": 1})
 
 
+@pytest.mark.long
 @pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
 def test_a_forked_process_has_a_jvm_of_its_own(bank):
     run = bank.start()
@@ -195,6 +196,7 @@ def test_an_evaluation_that_takes_too_long_is_undecided(bank, monkeypatch):
         run.step("Gamble")
 
 
+@pytest.mark.long
 def test_ctrl_c_ends_the_jvm_and_removes_its_folder(bank):
     run = bank.start()
     evaluator = bank._running().evaluator

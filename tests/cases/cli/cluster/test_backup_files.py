@@ -245,6 +245,7 @@ def test_an_interrupt_between_two_files_takes_back_the_first(monkeypatch) -> Non
     assert os.listdir("data") == []
 
 
+@pytest.mark.long
 def test_no_node_starts_on_a_part_of_a_killed_restore() -> None:
     """The target exists, and the source is a directory. Each repeated restore works, or says what to delete."""
     Path("volume/lost+found").mkdir(parents=True)

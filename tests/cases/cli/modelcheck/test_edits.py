@@ -125,6 +125,7 @@ def test_an_edit_of_a_model_that_has_not_run_is_not_called_unread(vsync: Command
     assert vsync.json["unread"] == []
 
 
+@pytest.mark.long
 def test_an_interruption_before_a_violation_gives_no_verdict(vsync: CommandLine, edited: Path, monkeypatch) -> None:
     interrupt_at("B", monkeypatch)
     assert vsync("models", "A", "B", "--cores", "1", "--spec-directory", edited) == 2

@@ -129,6 +129,7 @@ def test_a_stack_overflow_names_its_likely_causes(vsync: CommandLine, tmp_path: 
     assert vsync("models", model(tmp_path, body.format(f"{guard} = TRUE")), "--cores", "1") == 0
 
 
+@pytest.mark.long
 def test_unchanged_of_a_replaced_variable_names_its_remedy(vsync: CommandLine, tmp_path: Path) -> None:
     """The remedy works."""
     body = "CONSTANT Top\nVARIABLE n\nI == INSTANCE Inner WITH top <- Top\nInit == n = 0\nNext == I!Step"

@@ -102,6 +102,7 @@ def test_the_replica_at_a_message_lacks_the_later_ones_of_its_batch(vsync):
     assert 'map stock: {"key": "secret 1"}' in vsync.out
 
 
+@pytest.mark.long
 @pytest.mark.skipif(not hasattr(os, "openpty"), reason="this system has no pseudo-terminals")
 def test_the_debugger_opens_where_main_waits():
     """`up` leads to its callers, `n` to its next line, and `c` to the end of the replay."""

@@ -309,6 +309,7 @@ def sentences(runs: list[Any], writer: Any) -> list[str]:
         return [result.rejection.sentences[0] for result in check_protocol_with_tlc(runs, explain=True)]
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_wrong_contents_are_explained_in_words() -> None:
     """The sentence names the process, what it gets, and what has happened to that."""

@@ -44,6 +44,7 @@ def test_a_rule_is_replaced_only_for_the_trace_that_needs_it(tmp_path: Path) -> 
         assert accepted_among({"older": older, "today": today}) == ["older"]
 
 
+@pytest.mark.long
 @pytest.mark.java
 def test_the_report_names_an_edit_that_is_replaced(vsync: Any, tmp_path: Path) -> None:
     """But not one that TLC has read."""
