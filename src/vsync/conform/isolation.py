@@ -20,9 +20,13 @@ def without_local_constants() -> Iterator[None]:
     """Keep Hypothesis from drawing the literals that it finds in the imported modules of the caller's project.
 
     With them, a seed would give other runs after each import, and in each worker. There is no setting for this, so
-    the function that collects them is replaced.
+    the functions that collect them are replaced.
     """
-    with mock.patch.multiple(providers, _get_local_constants=Constants, CONSTANTS_CACHE=LRUCache(1024)):
+    replacements: dict[str, Any] = {"_get_local_constants": Constants, "CONSTANTS_CACHE": LRUCache(1024)}
+    # Newer releases collect the literals with this function if the test has `derandomize=True`.
+    if hasattr(providers, "_get_imported_constants"):
+        replacements["_get_imported_constants"] = lambda modules: Constants()
+    with mock.patch.multiple(providers, **replacements):
         yield
 
 
