@@ -36,7 +36,10 @@ class Fencing:
         self._covered = 0  # the greatest token that the watermark is known to cover
 
     async def is_usable(self, attachment: Attachment, token: int) -> bool:
-        """Cover a token. Return False if it is of an earlier era, and the members have skipped those now."""
+        """Cover a token. Return False if it is of an earlier era, and the members have skipped those now.
+
+        Spec: Watermarks!Issue.
+        """
         process = attachment.caller.process
         await self._cover(process, token)
         era = era_of(process)
@@ -47,7 +50,10 @@ class Fencing:
         return not have_skipped
 
     async def _cover(self, process: Process, token: int) -> None:
-        """Wait until no later start of the service can give a smaller token, and the node holds a lease."""
+        """Wait until no later start of the service can give a smaller token, and the node holds a lease.
+
+        Spec: Watermarks!Raise.
+        """
         if token > self._covered:
             covered = (token // TOKENS_AT_ONCE + 1) * TOKENS_AT_ONCE
             await process.raise_watermark(TOKENS, covered)

@@ -69,7 +69,12 @@ class Departure:
         self._is_relied_on = False
 
     def asked(self, request: Request) -> bool | None:
-        """The entry ``STAYS``."""
+        """The entry ``STAYS``.
+
+        A member whose block cannot end before that of the asker answers as if it had finished, once its work is done.
+
+        Spec: LoggedStop!Waive.
+        """
         if request.body == DRAINED:
             life = self._member.life
             if life.is_stopping and not life.has_finished and self._block_waits_for(request.sender):
@@ -99,7 +104,7 @@ class Departure:
             await asyncio.sleep(RETRY_SECONDS)
 
     async def stay_while_log_is_needed(self) -> None:
-        """Return when this drained member may leave, or after ``SECONDS``."""
+        """Return when this drained member may leave, or after ``SECONDS``.  Spec: LoggedStop!Leave."""
         if not self._can_log_for_others():
             return
         asking = start_task(self._ask_until_not_needed())
@@ -134,7 +139,10 @@ class Departure:
         return recovery is None or recovery.are_enough(members)
 
     async def _ask_until_not_needed(self) -> None:
-        """Spec: LoggedStop (Ask, MayLeave)."""
+        """Ask the other members for their phases, until they no longer need the log of this one.
+
+        Spec: LoggedStop!Ask, LoggedStop!MayLeave.
+        """
         member, clock = self._member, asyncio.get_running_loop().time
         began = clock()
         with contextlib.suppress(CallFailed, Excluded, Refused, TimeoutError):

@@ -102,6 +102,7 @@ class ServiceClock:
             self._stops = min(self._stops, time())
 
     async def _keep_counting(self) -> None:
+        """Count the rounds in which all members answer in time.  Spec: Ownership!Tick."""
         time, member, patience = asyncio.get_running_loop().time, self._member, PATIENCE_SECONDS
         while True:
             while not any(each().in_order for each in self.deadlines):

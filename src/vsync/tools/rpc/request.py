@@ -132,6 +132,8 @@ class Request(Generic[T]):
 
         A null reply would hide from the caller that the share of this rank is missing. So the request is passed on to
         an heir that is no member, which callers count as a departure.
+
+        Spec: CoordinatorCohort!Decline.
         """
         self._is_last = False
         self._answer("null", None, heir=NOBODY if self.rank < len(self.members) else None)
@@ -150,6 +152,7 @@ class Request(Generic[T]):
         heir: Address | None = None,
         code: Code | None = None,
     ) -> None:
+        """Send this member's answer, unless nobody wants it or one has been sent.  Spec: GroupRpc!Serve."""
         to = (self.sender, *self._copies, *cc) if self.wants_replies else (*self._copies, *cc)
         if to and not self.is_answered and not self._is_void():
             number, quorum, instead_of = self._ask.number, self._quorum, self._instead_of

@@ -57,6 +57,8 @@ async def update_everywhere(
     """Send an update at once, wait until all members have applied and logged it, and return its result.
 
     If the request only carries the update ``of`` an item, errors and warnings name that one.
+
+    Spec: ReplicatedData!Call, ReplicatedData!Return; with a log, Reads!ReturnUpdate.
     """
     decode = checked_decoder_of(returns, "the result")
     batch = caller.batches.ask(watch, entry, change, kind, uniform=uniform)
