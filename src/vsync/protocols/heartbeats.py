@@ -62,7 +62,7 @@ class Heartbeats:
         self._acknowledged: dict[Address, int] = {}
 
     def period_over(self) -> None:
-        """Note who has not answered in this period, and tell the detector."""
+        """Note who has not answered in this period, and tell the detector.  Spec: Heartbeats!Round."""
         before = self._acknowledged
         self._acknowledged = {peer: link.acknowledged for peer, link in self.links.linked.items() if link.queue}
         # A busy link always has something in flight, so only a peer that has made no progress counts.

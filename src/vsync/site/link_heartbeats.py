@@ -37,6 +37,8 @@ def send_heartbeats(
     """Give each of these peers its sign of life, and return the effects of the links.
 
     ``heartbeats`` is None at a site without a failure detector, which only sends beats.
+
+    Spec: Heartbeats!Round, the sending.
     """
     effects: list[LinkEffect] = []
     vouch = b""  # it is the same for all peers, so it is encoded once, when it is first needed

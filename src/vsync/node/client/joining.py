@@ -145,7 +145,10 @@ async def member(process: Process, membership: Membership) -> AsyncIterator[Grou
 async def _join_until_loaded(
     process: Process, call: calls.Join, state: Transferable | None, messages: Any, log: Log, stalls: StalledLoads
 ) -> Membership:
-    """Retry the join. A failed attempt leaves the group; if all members do so, the group and its state are lost."""
+    """Retry the join. A failed attempt leaves the group; if all members do so, the group and its state are lost.
+
+    Spec: StateStream!Break, StateStream!GiveUp, StateStream!Rejoin.
+    """
     lineage = ""  # of the state that the first attempt was for
     random = Random(str(process.address))  # jitter, so that two joiners do not keep choosing each other as donor
     failures = Counter[Address | None]()  # by donor

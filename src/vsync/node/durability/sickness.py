@@ -163,7 +163,7 @@ class SicknessMachine:
         return self.lag.latest_seconds >= HUNG_SECONDS
 
     def answers_received(self, others: Others, *, can_continue: bool = False) -> bool:
-        """Return whether it leaves.  Spec: Sickness!Leave, Sickness!Stay.
+        """Return whether it leaves.  Spec: Sickness!Leave, Sickness!LeaveHung, Sickness!Stay.
 
         Args:
             others: The healthy ones are those that have vouched.

@@ -76,7 +76,12 @@ class Holders:
         return process in self._needed_until
 
     def spared(self) -> set[Address]:
-        """Return the suspected sites that this one must not propose for exclusion."""
+        """Return the suspected sites that this one must not propose for exclusion.
+
+        The agreement on site views then excludes the other suspected sites.
+
+        Spec: StateStream!Exclude.
+        """
         if not (transfers := list(self._transfers())) and not self._probes:
             return set()
         self._note_needed(transfers)

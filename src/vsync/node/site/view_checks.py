@@ -50,7 +50,7 @@ class ViewChecks:
         return self._waiting[-1]
 
     def received(self, frame: ViewCheck) -> None:
-        """Answer the check of another site, or count its answer."""
+        """Answer the check of another site, or count its answer.  Spec: ViewChecks!Confirm."""
         if frame.system != self._system:
             return
         if frame.by is None:
