@@ -180,30 +180,12 @@ async def under_a_lock_with_cleanup(client):
         await paying(client)
 
 
-async def polling_too_late(client):
-    try:
-        await paying(client)
-    finally:
-        await polling(client)
-
-
-async def closing_things_during_a_poll(client):
-    async with asyncio.TaskGroup() as tasks:
-        wait = tasks.create_task(waiting(client))
-        await in_session(client)
-        async with client.node.spawn() as other:
-            await under_a_lock(tools.Client(other, "s"))
-        await asyncio.sleep(0.1)
-        wait.cancel()
-    await paying(client)
-
-
-WORKERS = beside_a_writer, in_a_spawned_process, in_a_session_with_cleanup, under_a_lock_with_cleanup
-PAYERS = polling_too_late, closing_things_during_a_poll
-
-
-@pytest.mark.parametrize("program", [*WORKERS, *PAYERS])
-def test_a_writer_is_a_worker_if_a_take_waits_when_the_loss_comes(program):
+@pytest.mark.parametrize("has_had_a_job", [False, True])
+@pytest.mark.parametrize(
+    "program", [beside_a_writer, in_a_spawned_process, in_a_session_with_cleanup, under_a_lock_with_cleanup]
+)
+def test_a_writer_that_waits_in_take_is_restarted_only_if_it_has_had_a_job(program, has_had_a_job):
+    """A client that has paid may be waiting for its receipt, and would pay again."""
     starts = []
 
     async def main(node):
@@ -218,6 +200,8 @@ def test_a_writer_is_a_worker_if_a_take_waits_when_the_loss_comes(program):
             starts.append(node.number)
             client = tools.Client(node, "s", wait=True)
             await client.call("pay")
+            if has_had_a_job:
+                await as_a_worker(client)
             await program(client)
         await asyncio.Event().wait()
 
@@ -227,9 +211,9 @@ def test_a_writer_is_a_worker_if_a_take_waits_when_the_loss_comes(program):
         await asyncio.sleep(3)
         cluster.heal()
 
-    with pytest.raises(vsync.Excluded, match="restart=True") if program in PAYERS else contextlib.nullcontext():
+    with contextlib.nullcontext() if has_had_a_job else pytest.raises(vsync.Excluded, match="restart=True"):
         simulate(main, faults=partition, seconds=7)
-    assert (len(starts) > 1) == (program in WORKERS)
+    assert (len(starts) > 1) == has_had_a_job
 
 
 def test_a_poll_that_has_survived_one_exclusion_makes_no_worker_at_the_next():
@@ -265,7 +249,7 @@ def test_a_poll_that_has_survived_one_exclusion_makes_no_worker_at_the_next():
 
 
 @pytest.mark.parametrize("has_session", [False, True])
-def test_a_waiting_worker_whose_lock_is_revoked_is_restarted(has_session):
+def test_a_client_that_waits_in_take_does_not_pay_again_when_its_lock_is_revoked(has_session):
     tokens = []
 
     async def main(node):
@@ -287,8 +271,9 @@ def test_a_waiting_worker_whose_lock_is_revoked_is_restarted(has_session):
                 await waiting(client)
         await asyncio.Event().wait()
 
-    simulate(main, seconds=7)
-    assert len(tokens) == 2
+    with pytest.raises(vsync.Excluded, match="restart=True"):
+        simulate(main, seconds=7)
+    assert len(tokens) == 1
 
 
 def excluded_once(starts, *, writes):
