@@ -510,3 +510,46 @@ def test_a_rolling_stop_and_migration_lose_nothing(seed: int) -> None:
 async def test_a_rolling_stop_and_migration_lose_nothing_on_real_nodes(live: Live) -> None:
     """The same, over sockets."""
     await Rolling(await live.start(), Random(effort.seed())).run()
+
+
+@pytest.mark.parametrize("reads_a_map", [False, True])
+def test_a_cohort_takes_over_from_a_coordinator_that_is_stopped_while_it_gives_its_state(reads_a_map) -> None:
+    """The action must not run on in the closed service. It would answer with an error, or with a null reply."""
+    begun, replies = [], []
+
+    class Catalogue:
+        """A joiner needs two seconds to load it."""
+
+        def save(self):
+            for _ in range(200):
+                yield bytes(100_000)
+
+        async def load(self, chunks):
+            async for _ in chunks:
+                await asyncio.sleep(0.01)
+
+    async def main(node):
+        await asyncio.sleep({1: 0, 2: 0.3, 3: 4, 4: 3.8}[node.number])
+        if node.number == 4:
+            replies.append(await tools.Client(node, "shop").call("order"))
+            return
+        service = Service(node, "shop", state=Catalogue())
+        prices = tools.Map(service, "prices", int)
+
+        @tools.coordinated(service)
+        async def order(request):
+            begun.append(node.number)
+            await asyncio.sleep(1)
+            if reads_a_map:
+                await prices.get("pear")
+            return node.number
+
+        await service.serve()
+
+    async def deploy(cluster):
+        await asyncio.sleep(4.3)
+        await cluster.stop(1)
+
+    simulate(main, nodes=4, faults=deploy, seconds=10)
+    assert begun == [1, 2]
+    assert replies == [2]
