@@ -192,6 +192,20 @@ async def test_a_lock_follows_its_member_through_two_migrations(live: Live, firs
     await until(lambda: not taken(c))
 
 
+@cluster_test(worlds=("virtual",))
+async def test_a_replaced_member_cannot_release_the_lock_of_its_heir_at_the_same_node(live: Live) -> None:
+    """The members would accept that release, since it comes from the holder's node."""
+    node, *_ = await live.start()
+    old = await entered(node)
+    token = await old.locks.acquire("shard")
+    new = await entered(node, old)
+    await old.leave()
+    with pytest.raises(vsync.Refused):
+        old.locks.release("shard")
+    await asyncio.sleep(1)
+    assert new.locks.held() == {"shard": [token]}
+
+
 @pytest.mark.guarantee("NoOrphanProp")
 @cluster_test(worlds=("virtual",))
 async def test_the_lock_of_an_entry_passes_on_only_if_the_entry_has_ended(live: Live) -> None:

@@ -104,11 +104,11 @@ async def test_an_ordinary_lock_of_a_session_does_not_use_the_logs(live: Live) -
 
 
 @one_node
-async def test_a_kept_lock_in_memory_is_not_released_by_its_token(live: Live) -> None:
+async def test_a_kept_lock_in_memory_is_released_by_its_token_too(live: Live) -> None:
     _, client = await services(live, tools.Semaphores, 1)
     releases = calls_of(live, "give_back")
-    await token_of_a_block(client)
-    assert not releases
+    token = await token_of_a_block(client)
+    assert releases == [("x", token)]
 
 
 @one_logged_node
