@@ -72,6 +72,10 @@ IsCrowded(p) == Headroom(p) < 0 /\ 2 * foreign[p] > Size[p]
 (* The members that are far better off than p.                              *)
 Roomier(p) == {q \in In \ {p} : Headroom(q) >= Margin /\ Headroom(q) - Headroom(p) >= Reserve}
 
+(* The next checkpoint of p, with the data and its history, fits beside the *)
+(* log.                                                                     *)
+CheckpointFits(p) == log[p] + data[p] + history[p] <= Size[p]
+
 Refuses(p, grows) == grows /\ raised[p] # {}
 
 (* A report counts, whichever view it was sent in.                          *)
@@ -150,7 +154,7 @@ Delete ==
 
 (* Member p replaces its log with a checkpoint, which has to fit beside it. *)
 Compact(p) ==
-    /\ log[p] + history[p] > data[p] /\ log[p] + data[p] <= Size[p]
+    /\ log[p] + history[p] > data[p] /\ CheckpointFits(p)
     /\ log' = [log EXCEPT ![p] = data[p]] /\ history' = [history EXCEPT ![p] = 0]
     /\ UNCHANGED <<view, number, raised, data, foreign, sent, late>>
 
@@ -163,8 +167,9 @@ Compact(p) ==
 RefusedAlikeInv == \A p, q \in In : data[p] = data[q]
 
 (* Room to Compact. Each member's log has all its data, and there is room   *)
-(* for a checkpoint beside it, unless something else takes that.            *)
-RoomToCompactInv == \A p \in In : data[p] <= log[p] /\ log[p] + data[p] <= Size[p]
+(* beside it for a checkpoint with its history, unless something else takes *)
+(* that room.                                                               *)
+RoomToCompactInv == \A p \in In : data[p] <= log[p] /\ CheckpointFits(p)
 
 (* Alarm Lasts. The alarm of a member that stays ends only when its disk    *)
 (* has room, or something else may have taken that since its report.        *)
@@ -199,8 +204,8 @@ WritesResumeProp == []<>(Given = {})
 (****************************************************************************)
 
 (* The update that makes an alarm due, and those in flight, take their room *)
-(* in the log and in the checkpoint out of the reserve.                     *)
-ASSUME ReserveSuffices == Reserve >= 2 * (InFlight + 1)
+(* in the log, in the checkpoint and in its history out of the reserve.     *)
+ASSUME ReserveSuffices == Reserve >= (2 + History) * (InFlight + 1)
 
 SpaceAlarmNext ==
     \/ \E p \in Member : Leave(p) \/ Join(p)

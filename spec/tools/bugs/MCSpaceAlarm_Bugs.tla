@@ -11,6 +11,9 @@ RefusesAlone(p, grows) == grows /\ (raised[p] # {} \/ IsFull(p))
 (* The alarm comes when the log alone has taken all but the reserve.        *)
 NoRoomForCheckpoint(p) == Size[p] - log[p] - Reserve \div 2
 
+(* The claim of a log leaves out the history in its next checkpoint.        *)
+IgnoresHistory(p) == 2 * log[p]
+
 (* Deletions are refused, too.                                              *)
 RefusesDeletions(p, grows) == raised[p] # {}
 

@@ -22,7 +22,7 @@ from vsync.node.durability.marks import Mark
 from vsync.node.storage import headroom
 from vsync.node.storage.database import DiskFullError
 from vsync.node.storage.disk_space import DiskSpace
-from vsync.node.storage.headroom import WAL_BYTES_MAX, Budget
+from vsync.node.storage.headroom import RESERVE_BYTES_MAX, WAL_BYTES_MAX, Budget
 from vsync.node.values.events import NO_SPACE_FOR
 from vsync.tla import Specification, SpecificationMachine
 from vsync.tools import NoSpace
@@ -32,9 +32,9 @@ from vsync.types import Address
 
 pytestmark = pytest.mark.java
 
-UNIT = 32 << 20
-RESERVE = 4
-SIZE = {1: 16, 2: 17, 3: 19}
+RESERVE = 6  # an update takes three units of it, since the code counts each in the history of the checkpoint too
+UNIT = RESERVE_BYTES_MAX // RESERVE
+SIZE = {1: 24, 2: 25, 3: 27}
 SPARE_BYTES = WAL_BYTES_MAX + 10_000  # for the write-ahead log, and the records of deletions
 ADDRESS = {p: Address.of_site(p).process(1) for p in SIZE}
 NODES = tuple(map(str, SIZE))
@@ -268,15 +268,15 @@ class DrivenSpaceAlarm(SpecificationMachine):
         member.space.compaction_ends(is_compacted=True)
         await self.rest()
 
-    @rule(p=st.sampled_from(list(SIZE)), units=st.sampled_from([0, 0, 1, 3, 10, 10]))
+    @rule(p=st.sampled_from(list(SIZE)), units=st.sampled_from([0, 0, 1, 3, 15, 15]))
     async def occupy(self, p, units):
         self.step("Occupy", p=p, units=units)
         self.at[p].resize("foreign", units)
         await self.rest()
 
-    @initialize(units=st.sampled_from([1, 4, 5, 5, 6]))
+    @initialize(units=st.sampled_from([1, 6, 7, 7, 8]))
     async def fill(self, units):
-        """All join, and the data grows. With five units, the first two disks are full."""
+        """All join, and the data grows. With seven units, the first two disks are full."""
         await self.look()
         for p in (2, 3):
             self.step("Join", p=p)
