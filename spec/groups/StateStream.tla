@@ -28,7 +28,9 @@
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 3.2 and 3.8.                    *)
 (* Needs: StateTransfer; virtual synchrony of the group.                    *)
-(* Python: src/vsync/node/site/transfers.py, holders.py                     *)
+(* Python: src/vsync/node/site/transfers.py, holders.py,                    *)
+(* src/vsync/node/client/joining.py, membership.py, state.py,               *)
+(* src/vsync/node/server/memberships.py                                     *)
 (****************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
 

@@ -21,7 +21,8 @@
 (* which heartbeats take longer; AccurateInv and CompleteInv say how much   *)
 (* longer.                                                                  *)
 (*                                                                          *)
-(* Python: src/vsync/protocols/heartbeats.py                                *)
+(* Python: src/vsync/protocols/heartbeats.py,                               *)
+(* src/vsync/site/link_heartbeats.py, linked_site.py                        *)
 (****************************************************************************)
 EXTENDS Integers, FiniteSets
 

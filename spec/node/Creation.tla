@@ -11,7 +11,7 @@
 (* directories. All other steps are those of Lifecycle.                     *)
 (*                                                                          *)
 (* Needs: Lifecycle.                                                        *)
-(* Python: src/vsync/node/lifecycle/creation.py                             *)
+(* Python: src/vsync/node/lifecycle/creation.py, machine.py, state.py       *)
 (****************************************************************************)
 EXTENDS Lifecycle
 

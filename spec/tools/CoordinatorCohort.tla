@@ -21,7 +21,7 @@
 (* Source: Birman and Joseph 1987, sections 3.2 and 6.                      *)
 (* Python: src/vsync/tools/members/cohorts.py,                              *)
 (* src/vsync/tools/members/interface/life.py,                               *)
-(* src/vsync/tools/rpc/replies.py                                           *)
+(* src/vsync/tools/rpc/replies.py, request.py                               *)
 (****************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
 

@@ -15,8 +15,8 @@
 (* longer in use, so that a session which has ended delays no start. A      *)
 (* watermark only grows, so that takes a new generation.                    *)
 (*                                                                          *)
-(* Python: src/vsync/tools/locking/grace_period.py, session_entries.py and  *)
-(* session_permits.py                                                       *)
+(* Python: src/vsync/tools/locking/grace_period.py, session_entries.py,     *)
+(* session_permits.py, claims.py, lowering.py                               *)
 (****************************************************************************)
 EXTENDS Integers, FiniteSets
 

@@ -17,8 +17,9 @@
 (* begins only when its grant is. The attempts at the job are numbered.     *)
 (* Ordinary locks are not logged: GracePeriod has what replaces the log.    *)
 (*                                                                          *)
-(* Python: src/vsync/tools/members/keeping/keeper.py, session_expiry.py and *)
-(* service_clock.py; src/vsync/tools/data/queue_claims.py                   *)
+(* Python: src/vsync/tools/members/keeping/keeper.py,                       *)
+(* src/vsync/tools/data/queue_claims.py, src/vsync/tools/locking/claims.py, *)
+(* src/vsync/tools/members/service_clock.py, session_expiry.py              *)
 (****************************************************************************)
 EXTENDS Integers, FiniteSets
 

@@ -15,7 +15,10 @@
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, section 3.6.                             *)
 (* Needs: uniform ABCAST, GroupRpc, Lease, ViewChecks.                      *)
-(* Python: src/vsync/tools/data/replicated.py                               *)
+(* Python: src/vsync/tools/data/replicated.py,                              *)
+(* src/vsync/tools/members/interface/dispatcher.py,                         *)
+(* src/vsync/tools/members/member.py, replica.py,                           *)
+(* src/vsync/tools/rpc/updates.py                                           *)
 (****************************************************************************)
 EXTENDS Naturals, Sequences
 

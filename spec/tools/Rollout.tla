@@ -17,7 +17,8 @@
 (* as up to release 0.7.0: a restart from those enables every tool.         *)
 (*                                                                          *)
 (* Python: src/vsync/tools/members/rollout.py,                              *)
-(* src/vsync/tools/durability/new_tools.py                                  *)
+(* src/vsync/tools/durability/new_tools.py,                                 *)
+(* src/vsync/tools/members/interface/level.py                               *)
 (****************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
 

@@ -17,7 +17,8 @@
 (* one record here. In the code, the other members keep that of a member,   *)
 (* so it is lost with the last of them that has seen the departures.        *)
 (*                                                                          *)
-(* Python: src/vsync/node/durability/sickness.py                            *)
+(* Python: src/vsync/node/durability/sickness.py,                           *)
+(* src/vsync/tools/durability/health.py                                     *)
 (****************************************************************************)
 EXTENDS Integers, FiniteSets
 

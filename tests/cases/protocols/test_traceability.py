@@ -2,17 +2,25 @@
 
 The exceptions are listed below: `PARTS` has the definitions without a method, and `UNCHECKED` the actions that no trace
 may have. The names of the guarantees are compared in test_guarantees.py.
+
+The tools and most parts of the node register no actions. Their functions name them instead, as in
+`Spec: Prefetch!Begin`. The last tests compare those names with `behaviours.toml`, and with the `Python:` line of
+each module.
 """
 
 from __future__ import annotations
 
+import ast
 import re
+from collections import defaultdict
+from functools import cache
+from pathlib import Path
 
 import pytest
 
 from vsync.actions import ACTIONS
 from vsync.errors import InputError
-from vsync.files.locate import spec_text
+from vsync.files.locate import spec_directory, spec_text
 from vsync.modelcheck.validation.protocol import WRITERS, check_protocol_with_tlc
 from vsync.node.durability import list_changes, machine  # noqa: F401  (they register actions)
 from vsync.node.lifecycle import machine as lifecycle  # noqa: F401  (it registers actions)
@@ -31,6 +39,8 @@ from vsync.protocols.site_views import (
 from vsync.protocols.state_transfer import Limits, MemberMachine
 from vsync.sim.world import ENVIRONMENT_ACTIONS
 from vsync.types import Address, Kind, View
+from vsync_dev.checkout import checkout_tests
+from vsync_dev.evidence import Evidence
 
 #: Definitions that change variables and are no steps of their own, each with what it is instead.
 PARTS = {
@@ -239,3 +249,96 @@ def test_the_variables_of_a_snapshot_bear_the_names_of_the_specification(module:
         text += spec_text(below)
     declared = set(re.findall(r"^    (\w+),? +\\\*", text, flags=re.MULTILINE))
     assert snapshots[module].keys() <= declared
+
+
+# -- From a module to its code ------------------------------------------------------------------
+
+ROOT = checkout_tests().parent
+#: The packages that perform actions. Others, such as `modelcheck`, only speak about them.
+IMPLEMENTATION = ("protocols", "site", "node", "tools")
+#: A module that only composes others has no code of its own.
+BEHAVIOURS = [each for each in Evidence(spec_directory()).behaviours if each.module and not each.composes]
+#: The actions of `behaviours.toml`. Those of a behaviour with the key `traced` are defined in that other module.
+LISTED = sorted({f"{each.traced or each.module}!{action}" for each in BEHAVIOURS for action in each.actions})
+LISTED_MODULES = sorted({name.partition("!")[0] for name in LISTED})
+#: A `Spec:` note ends with its paragraph, or with the docstring or comment that it is in.
+NOTE = re.compile(r'''# Spec: .*|Spec: (?s:.*?)(?=\n\n|""")|@action\(".*"\)''')
+
+
+def names_at_functions(source: str) -> set[str]:
+    """The names of the form `Module!Name` that the functions of a file have in a `Spec:` note or in `@action`."""
+    lines = source.splitlines()
+    names = set()
+    for node in ast.walk(ast.parse(source)):
+        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
+            first = min(each.lineno for each in (node, *node.decorator_list))
+            for note in NOTE.findall("\n".join(lines[first - 1 : node.end_lineno])):
+                names.update(re.findall(r"\w+!\w+", note))
+    return names
+
+
+@cache
+def files_by_name() -> dict[str, set[Path]]:
+    """For each name of the form `Module!Name`, the files of the implementation in which a function has it."""
+    files = defaultdict(set)
+    for package in IMPLEMENTATION:
+        for path in (ROOT / "src" / "vsync" / package).rglob("*.py"):
+            source = path.read_text(encoding="utf-8")
+            if re.search(r"\w![A-Z]", source):  # parsing all files would take twice as long
+                for name in names_at_functions(source):
+                    files[name].add(path)
+    return dict(files)
+
+
+def python_line(module: str) -> list[Path]:
+    """The files and folders on the `Python:` line of a module. A bare file name is in the folder of the one before."""
+    line = re.search(r"Python: (.*?)(?:\(\*\*\*|^EXTENDS)", spec_text(module), flags=re.DOTALL | re.MULTILINE)
+    assert line, f"the header of {module} has no `Python:` line"
+    paths = []
+    for word in re.findall(r"src/[\w/]+(?:\.py)?|\w+\.py", line[1]):
+        paths.append(ROOT / word if "/" in word else paths[-1].with_name(word))
+    return paths
+
+
+def test_only_a_function_can_name_an_action() -> None:
+    """A name does not count in the docstring of a file, in passing, or without its module."""
+    source = '''
+"""Spec: M!InFile."""
+
+@action("M!Registered")
+def first():
+    """It is like M!InPassing.
+
+    Spec: M!Named, Bare,
+    M!OnNextLine.
+
+    Unlike M!Later, it waits.
+    """
+    second()  # Spec: M!InComment.
+'''
+    assert names_at_functions(source) == {"M!Registered", "M!Named", "M!OnNextLine", "M!InComment"}
+
+
+def test_each_listed_action_is_named_at_a_function() -> None:
+    """So a reader who has a module open finds the code of an action by searching for `Module!Action`."""
+    unnamed = [name for name in LISTED if name not in files_by_name()]
+    assert not unnamed, "add `Spec: Module!Action` to the docstring of the function that performs each of these"
+
+
+@pytest.mark.parametrize("module", LISTED_MODULES)
+def test_the_python_line_has_each_file_that_performs_a_listed_action(module: str) -> None:
+    """The line may have the file itself, or a folder around it."""
+    line = python_line(module)
+    files = {path for name in LISTED if name.startswith(f"{module}!") for path in files_by_name().get(name, ())}
+    omitted = [path for path in sorted(files) if not any(path.is_relative_to(each) for each in line)]
+    assert not omitted, f"add these files to the `Python:` line of {module}"
+
+
+@pytest.mark.parametrize("module", LISTED_MODULES)
+def test_each_file_on_the_python_line_refers_to_the_module(module: str) -> None:
+    """Otherwise the code has moved, and the line sends the reader to the wrong place."""
+    for path in python_line(module):
+        assert path.exists()
+        files = sorted(path.rglob("*.py")) if path.is_dir() else [path]
+        notes = [note for file in files for note in NOTE.findall(file.read_text(encoding="utf-8"))]
+        assert re.search(rf"\b{module}\b", " ".join(notes)), f"{path} has no `Spec:` note that names {module}"
