@@ -35,7 +35,7 @@ WITHOUT_A_MODEL = """
     CoordinatorCohort Creation Discovery FailureDetector GivingWay GracePeriod Heartbeats Lease Lifecycle Link
     LoggedCluster Migration NodeRemoval Ownership Prefetch Reads Recovery Replicas Rollout Semaphores SessionWrites
     Sickness SpaceAlarm StateStream Store System SystemDiscovery SystemLease SystemService SystemStream Transactions
-    ViewChecks Watermarks GroupRpc ReplicasRecall ReplicatedData LoggedStop KeptLocks ReplicatedLocks
+    ViewChecks Watermarks GroupRpc ReplicasRecall ReplicatedData LoggedStop KeptLocks ReplicatedLocks AsyncUpdates
 """
 """The modules whose theorems TLC checks only on the next-state relations of their models.
 

@@ -1,0 +1,39 @@
+--------------------------- MODULE MCAsyncUpdates ----------------------------
+(****************************************************************************)
+(* Bounds for model checking AsyncUpdates. A turn of a process begins with  *)
+(* its P, and ends with its V or its failure.                               *)
+(****************************************************************************)
+EXTENDS AsyncUpdates
+
+CONSTANTS
+    Asker,         \* the processes that ask for the semaphore
+    TurnsMax,      \* how often they ask, in all
+    UpdatesMax,    \* how many updates they send, in all
+    FailuresMax,   \* how many processes fail
+    CalmUpdates,   \* how many updates are sent before the first failure, at least
+    Impatient      \* the processes that may also release before they have read
+
+Count(kind) == Cardinality({x \in Sent : x.kind = kind})
+
+Next ==
+    \/ \E p \in Asker :
+        \/ Count("P") < TurnsMax /\ Ask(p)
+        \/ Count("update") < UpdatesMax /\ Update(p)
+        \/ (p \in Impatient \/ phase[p] = "updating") /\ Release(p)
+    \/ Deliveries \/ Answers
+    \/ /\ Count("update") >= CalmUpdates
+       /\ \E Q \in SUBSET Process : Count("failure") + Cardinality(Q) <= FailuresMax /\ Fail(Q)
+
+Spec == AsyncUpdatesInit /\ [][Next]_vars
+
+(* A holder has sent an update while a replica still lacks one of an        *)
+(* earlier holder. So nobody has waited for that replica.                   *)
+SometimesLagsInv ==
+    ~ \E m \in Member \cap Survivors, p \in Process :
+        /\ phase[p] = "updating" /\ replica[m] = <<>> /\ Len(seen[p]) = 2
+        /\ seen[p][1].sender # p /\ seen[p][2].sender = p
+
+(* An update is lost although its sender has released the semaphore.        *)
+SometimesLostAfterReleaseInv ==
+    ~ \E x, v \in Sent : x.kind = "update" /\ v.kind = "V" /\ x \in causes[v] /\ IsLost(x)
+=============================================================================
