@@ -19,11 +19,12 @@ from vsync.check.show.parts.outline import Outline
 from vsync.conform.levels import LOG, Settings
 from vsync.conform.log.rules import first_violation
 from vsync.conform.log.timeline import timeline
-from vsync.conform.moves import Burst, Join, Multicast, Scenario, Suspect
+from vsync.conform.moves import Burst, Join, Multicast, Scenario, Suspect, Until, Wait
 from vsync.conform.packets import OtherRun, mechanism_of
 from vsync.conform.protocol import LOG_VERSION, PROTOCOL, VERSION, Packet, encode
 from vsync.conform.repeatability import output_line
 from vsync.conform.results import SAVED_VERSION, RunResult, trace_file
+from vsync.conform.run import Made
 from vsync.errors import InputError
 from vsync.outputs import beginning_with, check_unnamed, trace_of, write_unnamed
 from vsync.traces.format import CONFORM, Header, open_trace
@@ -101,10 +102,11 @@ def explained(result: RunResult) -> tuple[Explanation, ...]:
 
 def told_moves(result: RunResult) -> Iterator[str]:
     """Yield a line for each move of a run, and each reaction of the harness, with its time."""
+    all_made = [*map(_as_it_turned_out, result.made)]
     if result.settings.level == LOG:
-        yield from timeline(result.made, result.events)
+        yield from timeline(all_made, result.events)
         return
-    for made in result.made:
+    for made in all_made:
         match move := made.move:
             case Multicast() | Burst():
                 event = {"event": "multicast", "process": move.node, "message": made.created}
@@ -117,6 +119,13 @@ def told_moves(result: RunResult) -> Iterator[str]:
                 words = str(move)
         yield f"{made.at_ms:>5} ms  {words}"
         yield from (f"{at_ms:>5} ms    ({sentence})" for at_ms, sentence in made.reactions)
+
+
+def _as_it_turned_out(made: Made) -> Made:
+    """An `Until` whose step has never come was only a pause. Its words would send the reader looking for that step."""
+    if isinstance(made.move, Until) and made.has_waited_in_vain:
+        return attrs.evolve(made, move=Wait(made.move.ms))
+    return made
 
 
 def save(result: RunResult, folder: str | os.PathLike[str]) -> dict[str, Path]:
@@ -180,10 +189,10 @@ def _lines_of(result: RunResult) -> Iterator[bytes]:
             yield line
 
 
-def model_of(result: RunResult) -> Model:
-    """Return a run with its packets, and with the events of its violation marked."""
+def model_of(result: RunResult, *, is_for_picture: bool = False) -> Model:
+    """Return a run with its packets, and with the events of its violation marked. A picture does not get all."""
     with trace_file(result.trace()) as path:
-        return _model(FileCheck(path), _lines_of(result), explained(result))
+        return _model(FileCheck(path), _lines_of(result), explained(result), is_for_picture=is_for_picture)
 
 
 def saved_model(trace: Path, header: Header) -> Model:
@@ -191,18 +200,19 @@ def saved_model(trace: Path, header: Header) -> Model:
     loaded, steps = FileCheck(trace), trace.with_name(STEPS)
     found = explained_log(header, trace) or explanations(loaded.record(), loaded.check_result)
     try:
-        return _model(loaded, steps.read_bytes().splitlines(), found)
+        return _model(loaded, steps.read_bytes().splitlines(), found, is_for_picture=False)
     except (OSError, OtherRun):
         raise InputError(f"{steps} does not have the packets of {trace.name}: name the program after --") from None
 
 
-def _model(loaded: FileCheck, steps: Iterable[bytes], found: Sequence[Explanation]) -> Model:
+def _model(loaded: FileCheck, steps: Iterable[bytes], found: Sequence[Explanation], *, is_for_picture: bool) -> Model:
     record = Outline.of_file(loaded).record()
     marked = [event.line for event in found[0].events] if found else []
-    return Model(record, record.events, marked=marked, mechanism=mechanism_of(steps, record))
+    mechanism = mechanism_of(steps, record, is_for_picture=is_for_picture)
+    return Model(record, record.events, marked=marked, mechanism=mechanism)
 
 
 def _picture(result: RunResult) -> str:
-    model, found = model_of(result), explained(result)
+    model, found = model_of(result, is_for_picture=True), explained(result)
     verdict = f"{result.failure.rule}: {result.failure.sentence}." if result.failure else "No guarantee is violated."
     return as_page([Sheet(name="the group", model=model, opens_at_end=bool(result.failure))], TRACE, verdict, found)

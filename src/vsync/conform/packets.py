@@ -1,4 +1,10 @@
-"""Finds the packets of a run in its steps, and puts them between the events of its trace, for a picture."""
+"""Finds the packets of a run in its steps, and puts them between the events of its trace.
+
+A step is one input of a node, with its outputs. The steps are numbered from 1, as in the report of a failure. The first
+view is step 0, and a crash between two inputs belongs to the earlier one.
+
+A listing of the steps gets all packets. A picture gets fewer, since it has no room for endless retransmissions.
+"""
 
 from __future__ import annotations
 
@@ -57,29 +63,51 @@ class _Body(msgspec.Struct):
     stored: dict[str, msgspec.Raw] | None = None
 
 
+@attrs.define(kw_only=True, eq=False)
+class Transmission(Packet):
+    """A packet with what the network has done to it.
+
+    Attributes:
+        body: All of it. The `content` may be cut short.
+        position: Packets that were sent later have a higher one.
+        sent_ms: The time of the latest input of any node when it was sent.
+        due_ms: When the network hands it over; None if it has not got through.
+        is_duplicate: Whether the network has made it, as a copy of a packet that the node has sent only once.
+    """
+
+    body: bytes
+    position: int
+    sent_ms: int
+    due_ms: int | None
+    is_duplicate: bool
+
+
 @attrs.define(eq=False)
 class _Sent:
-    """A packet that has not arrived: when it is due, and the free step at which its loss can be drawn."""
+    """A packet that has not arrived, and the free step at which its loss can be drawn."""
 
-    packet: Packet
-    due_ms: int | None
+    packet: Transmission
     place: int
 
 
-def mechanism_of(steps: Iterable[bytes], record: Record) -> Mechanism:
+def mechanism_of(steps: Iterable[bytes], record: Record, *, is_for_picture: bool = True) -> Mechanism:
     """Return the packets in the lines of a `steps.jsonl`. Raises OtherRun if they do not belong to the trace."""
     try:
-        reader = _LogReader if any("log" in fields for fields in record.fields.values()) else _Reader
-        return reader([*map(msgspec.json.Decoder(_Line).decode, steps)], record).mechanism()
+        reader_class = _LogReader if any("log" in fields for fields in record.fields.values()) else _Reader
+        reader = reader_class([*map(msgspec.json.Decoder(_Line).decode, steps)], record)
+        reader.read()
     except (msgspec.DecodeError, UnicodeError) as error:
         raise OtherRun(str(error)) from None
+    if is_for_picture:
+        reader.thin_out()
+    return reader.found
 
 
 class _Reader:
     def __init__(self, lines: list[_Line], record: Record) -> None:
         self._lines, self._record, self._events = lines, record, deque(record.events)
-        self._found = Mechanism()
-        self._steps = self._found.entries
+        self.found = Mechanism()
+        self._steps = self.found.entries
         self._last_line = {line.src if line.now_ms is None else line.dest: k for k, line in enumerate(lines)}
         self._last_ms = {line.dest: line.now_ms for line in lines if line.now_ms is not None}
         self._sent = defaultdict[tuple[str, str, bytes], deque[_Sent]](deque)
@@ -91,26 +119,30 @@ class _Reader:
         self._undelivered = dict[str, set[str]]()  # by message: who has not delivered it
         self._now_ms = 0
 
-    def mechanism(self) -> Mechanism:
+    def read(self) -> None:
+        """Fill `found`."""
         for number, line in enumerate(self._lines):
             if line.now_ms is not None:
-                self._end_move()
                 self._now_ms = line.now_ms
                 self._events_of_the_harness(number)
                 self._end_move()
                 self._request(line) if line.src == HARNESS else self._arrive(line)
             elif line.dest == HARNESS:
                 self._tell(line)
-            elif line.dest != line.src and line.dest in self._last_ms:
+            else:
                 self._send(line)
-        self._end_move()
         while self._events:
             if not self._is_of_the_harness():
                 raise OtherRun(f"no step has the event at line {self._events[0].line}")
             self._take_event()
+        self._end_move()
         self._end_packets()
-        self._thin_out()
-        return self._found
+        self._number_the_moves(first=0)
+
+    def _number_the_moves(self, first: int) -> None:
+        """The entries after the last move, such as the notes of `thin_out`, get the number of that move."""
+        numbers = [*range(first, first + len(self.found.moves))]
+        self.found.numbers.extend(numbers + numbers[-1:])
 
     def _end_move(self) -> None:
         """End what one input has caused."""
@@ -118,7 +150,7 @@ class _Reader:
             node: Inside(waiting=tuple(Waiting(message=message) for message in self._waiting[node]))
             for node in sorted(self._changed)
         }
-        self._found.moves.append(Move(end=len(self._steps), insides=insides))
+        self.found.moves.append(Move(end=len(self._steps), insides=insides))
         self._changed.clear()
 
     # -- Events ---------------------------------------------------------------------------------
@@ -134,7 +166,8 @@ class _Reader:
         while self._events and self._is_of_the_harness():
             event = self._events[0]
             at_ms: Any = self._record.fields.get(event.line, {}).get("at_ms", 0)
-            if at_ms > self._now_ms or (isinstance(event, Crashed) and self._last_line.get(event.process, 0) >= before):
+            has_steps_left = self._last_line.get(event.process, 0) >= before
+            if at_ms > self._now_ms or (isinstance(event, Crashed | JoinAsked) and has_steps_left):
                 return
             self._take_event()
 
@@ -165,9 +198,10 @@ class _Reader:
         self._crashed.add(node)
         self._waiting[node].clear()
         self._changed.add(node)
-        for sent in (each for (_, to, _), equal in self._sent.items() if to == node for each in equal if each.due_ms):
-            sent.place = len(self._steps)
-            self._steps.append(None)
+        for sent in (each for (_, to, _), equal in self._sent.items() if to == node for each in equal):
+            if sent.packet.due_ms is not None:
+                sent.place = len(self._steps)
+                self._steps.append(None)
 
     def _request(self, line: _Line) -> None:
         body = msgspec.json.decode(line.body, type=_Body)
@@ -180,10 +214,15 @@ class _Reader:
         }
         if body.type == "timer":
             self._timers.add(len(self._steps))
-        if body.stored is not None:
-            self._note(line.dest, "restarts")
-        elif body.type != "init":
+        if body.type != "init":
             self._note(line.dest, words.get(body.type, f"is asked to {body.type}"))
+        elif body.stored is not None:
+            self._note(line.dest, "restarts")
+        elif self._events and isinstance(self._events[0], JoinAsked) and self._events[0].process == line.dest:
+            self._take_event()
+        else:
+            self._timers.add(len(self._steps))  # like a timer, it is drawn only if it has an effect
+            self._note(line.dest, "starts")
 
     def _note(self, node: str, text: str) -> None:
         self._origin[node] = len(self._steps)
@@ -194,8 +233,8 @@ class _Reader:
     def _send(self, line: _Line) -> None:
         body = bytes(line.body)
         due: list[int | None] = [self._now_ms + LATENCY_MS] if line.due_ms is None else [*line.due_ms]
-        for due_ms in due or [None]:
-            packet = Packet(
+        for copy, due_ms in enumerate(due or [None]):
+            packet = Transmission(
                 source=line.src,
                 to=line.dest,
                 label=_label(body),
@@ -203,21 +242,23 @@ class _Reader:
                 sent=self._origin.get(line.src, 0),
                 messages=tuple(messages := _messages_in(body)),
                 has_message=bool(messages),
+                body=body,
+                position=len(self._steps),
+                sent_ms=self._now_ms,
+                due_ms=due_ms,
+                is_duplicate=copy > 0,
             )
-            self._sent[line.src, line.dest, body].append(_Sent(packet, due_ms, len(self._steps)))
+            self._sent[line.src, line.dest, body].append(_Sent(packet, len(self._steps)))
             self._steps.append(None)
 
     def _arrive(self, line: _Line) -> None:
         body = bytes(line.body)
-        if line.src == line.dest:
-            self._note(line.dest, f"gets from itself: {_label(body)}")
-            return
         if not (equal := self._sent[line.src, line.dest, body]):
             raise OtherRun(f"{line.dest} gets a packet that {line.src} has not sent")
-        equal.remove(sent := next((each for each in equal if each.due_ms == line.now_ms), equal[0]))
+        equal.remove(sent := next((each for each in equal if each.packet.due_ms == line.now_ms), equal[0]))
         sent.packet.fate, self._origin[line.dest] = "arrived", len(self._steps)
         for message in _messages_in(body):
-            if line.dest in self._undelivered.get(message, ()):
+            if line.src != line.dest and line.dest in self._undelivered.get(message, ()):
                 self._waiting[line.dest][message] = None
                 self._changed.add(line.dest)
         self._steps.append(sent.packet)
@@ -226,13 +267,24 @@ class _Reader:
         """A packet that has not arrived is lost, unless the steps of its receiver end before it is due."""
         for sent in sorted((each for equal in self._sent.values() for each in equal), key=lambda each: each.place):
             packet = sent.packet
-            if sent.due_ms is None or sent.due_ms < self._last_ms[packet.to] or packet.to in self._crashed:
+            if packet.due_ms is None or packet.due_ms < self._last_ms.get(packet.to, 0) or packet.to in self._crashed:
                 packet.fate, self._steps[sent.place] = "lost", packet
             else:
                 self._steps.append(packet)
 
-    def _thin_out(self) -> None:
+    def _remove_packets_without_link(self) -> None:
+        """A picture has no arrow from a node to itself, and none to a node that takes no step."""
+        for k, step in enumerate(self._steps):
+            if not isinstance(step, Transmission) or (step.to != step.source and step.to in self._last_ms):
+                continue
+            self._steps[k] = None
+            if step.fate == "arrived":
+                text = f"gets from itself: {step.label}"
+                self._steps[k] = Note(process=step.to, text=text, details=(f"at {step.due_ms} ms",))
+
+    def thin_out(self) -> None:
         """Count endless retransmissions instead of drawing them, and leave out timers that have no visible effect."""
+        self._remove_packets_without_link()
         steps, drawn = self._steps, [k for k, step in enumerate(self._steps) if step is not None]
         causes = {k for k, following in pairwise(drawn) if isinstance(steps[following], int)}
         kept, more = defaultdict[tuple[str, str, str, Fate], list[Packet]](list), Counter[Packet]()
@@ -264,7 +316,8 @@ class _Reader:
 class _LogReader(_Reader):
     """The events of a log say in which step they happen, and the requests are among them."""
 
-    def mechanism(self) -> Mechanism:
+    def read(self) -> None:
+        """Fill `found`."""
         starts = [number for number, line in enumerate(self._lines) if line.now_ms is not None]
         lists = defaultdict[str, list[str]](list)
         for step, (start, end) in enumerate(pairwise([*starts, len(self._lines)]), 1):
@@ -273,15 +326,14 @@ class _LogReader(_Reader):
             self._request(line) if line.src == HARNESS else self._arrive(line)
             self._take_log_events(step, lists, before=("crash", "stop"))  # the last packets leave before a crash
             for output in outputs:
-                if output.dest not in (HARNESS, output.src) and output.dest in self._last_ms:
+                if output.dest != HARNESS:
                     self._send(output)
             self._take_log_events(step, lists, before=())
             self._end_move()
         if self._events:
             raise OtherRun(f"no step has the event at line {self._events[0].line}")
         self._end_packets()
-        self._thin_out()
-        return self._found
+        self._number_the_moves(first=1)
 
     def _take_log_events(self, step: int, lists: dict[str, list[str]], before: tuple[str, ...]) -> None:
         """Take the events up to the end of a step, or up to the first of some kinds."""
@@ -299,7 +351,7 @@ class _LogReader(_Reader):
                 entries[:] = installed
             case {"log": "crash"}:
                 entries.clear()
-        self._found.facts[self._events[0].line] = {"list": listed([*map(str, entries)])}
+        self.found.facts[self._events[0].line] = {"list": listed([*map(str, entries)])}
         self._take_event()
 
     def _request(self, line: _Line) -> None:

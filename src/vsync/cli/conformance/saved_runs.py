@@ -12,6 +12,7 @@ import contextlib
 import json
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -59,9 +60,10 @@ def _is_run(path: Path) -> bool:
 def replay_against(reader: TraceReader, program: list[str], terminal: Terminal, show: ShowSteps | None) -> Outcome:
     """Repeat a run. What the nodes wrote to standard error goes there, node by node, before the result."""
     recorded = recorded_in(reader.header, reader.name)
+    steps_of = partial(told_steps, is_real_time=recorded.settings.real_time)
     if not program:
         if show:
-            show(told_steps(saved_model(Path(reader.name), reader.header)))
+            show(steps_of(saved_model(Path(reader.name), reader.header)))
         typed = command("vsync", "replay", reader.name, "--", "./node")
         raise InputError(f"{reader.name} is a run of vsync conform: name the program to repeat it with, as in: {typed}")
     lines = dict(reader.objects())
@@ -69,7 +71,7 @@ def replay_against(reader: TraceReader, program: list[str], terminal: Terminal, 
     tries = REPLAYS_MAX if recorded.varies else 1
     first = replayed(program, recorded.settings, recorded.scenario, tests_reset=True, tries=tries)
     if recorded.rejected_line and not first.failure:
-        shown = show(told_steps(model_of(first))) if show else {}
+        shown = show(steps_of(model_of(first))) if show else {}
         outcome = _compare_actions(reader.name, recorded.rejected_line, actions, first, terminal)
         return Outcome(exit=outcome.exit, fields={**outcome.fields, **shown})
     departure = _departure(lines.items(), first.events)
@@ -78,7 +80,7 @@ def replay_against(reader: TraceReader, program: list[str], terminal: Terminal, 
         failed, seeds = with_other_seeds(program, first)
     whole = failed or first
     result = sliced(whole)
-    shown = show(told_steps(model_of(result))) if show else {}
+    shown = show(steps_of(model_of(result))) if show else {}
     _show_stderr(whole, terminal)
 
     rule = result.failure and result.failure.rule

@@ -248,6 +248,7 @@ class Engine(ABC):
                 self._is_awaited = None
                 if self.paused is None:
                     self.skipped.append(move)
+                    self.made[-1] = attrs.evolve(self.made[-1], has_waited_in_vain=True)
             case moves.Redeliver():
                 self._redeliver(move)
             case moves.Settle():

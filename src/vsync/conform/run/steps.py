@@ -99,3 +99,5 @@ class Made:
     """What else the harness did before the next move, each with its time."""
     first_event: int = 0
     """How many events there were before it."""
+    has_waited_in_vain: bool = False
+    """Whether it is an `Until` whose step has not come."""
