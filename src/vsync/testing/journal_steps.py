@@ -127,6 +127,7 @@ class JournalTeller(Observer):
         self._latest: dict[int, Address] = {}  # the same, by the number of their spawn
         self._members: set[tuple[int, object]] = set()  # pairs of spawn and group
         self._asked: dict[tuple[int, int], Call] = {}  # requests without an answer so far, by spawn and number
+        self._running: dict[tuple[str, int], tuple[int, Call]] = {}  # calls with their spawns, by caller and number
 
     def step(self, seconds: float, words: str, place: Place | None = None, spawn: int = 0) -> ToldStep:
         """Return a step in which a process does something, and in which nothing is drawn."""
@@ -148,6 +149,8 @@ class JournalTeller(Observer):
         elif isinstance(made, calls.Multicast):
             sent = Sent(self._latest.get(spawn), made.kind, bytes(made.bodies), call.to)
             moment, ask = moment._replace(kind="call", message=sent), envelope_in(made.bodies)
+            if isinstance(ask, Ask) and call.local_reply is None:
+                self._running[str(self._latest.get(spawn)), ask.number] = spawn, describe_request(ask)
             if call.local_reply is None:
                 drawn = self._message("multicast", self._latest.get(spawn), made.bodies, with_bodies)
             if isinstance(ask, Ask) and with_bodies and call.local_reply is not None:
@@ -165,6 +168,28 @@ class JournalTeller(Observer):
             if call.local_reply is not None and isinstance(ask, Ask):
                 texts.append(f"{texts[0]}, which returns {describe_request(ask).result_text(call.local_reply, None)}")
             step = _also_worded(step, (f"{call.verb} {each}" for each in texts))
+        self._show(step)
+
+    def call_returned(self, caller: str, number: int, seconds: float, place: Place | None) -> None:
+        """Tell that a call returns, if the call was told. That may be long after its first reply."""
+        if (caller, number) not in self._running:
+            return
+        spawn, call = self._running.pop((caller, number))
+        with_bodies, limit = self._detail.with_bodies, self._detail.characters_max
+        verb = "has all replies to" if call.may_continue else "returns from"
+        words = f"{verb} {call.text(with_bodies=with_bodies)}"
+        text = f"{verb} {call.text(with_bodies=with_bodies, characters_max=limit)}"
+        step = self._step(
+            self._moment(seconds),
+            spawn,
+            words,
+            text,
+            _mark("has all replies" if call.may_continue else "returns"),
+            place,
+        )
+        if self._detail.are_searched:
+            texts = (call.text(with_bodies=each, characters_max=None) for each in (True, False))
+            step = _also_worded(step, (f"{verb} {each}" for each in texts))
         self._show(step)
 
     def notice_read(self, entry: Entry) -> None:
@@ -197,7 +222,7 @@ class JournalTeller(Observer):
             case calls.Messages() as messages:
                 for body in bodies_in(messages.bodies):
                     for answer in answers_in(body):
-                        self._tell_first_reply(entry, answer)
+                        self._tell_first_reply(entry, messages.sender, answer)
                     if self._detail.with_internal or not self._is_internal(messages, body, entry.spawn):
                         self._tell_delivery(entry, messages, bytes(body))
 
@@ -215,7 +240,8 @@ class JournalTeller(Observer):
             step = _also_worded(step, (f"delivers {e} from {n}" for e in texts for n in (sender, _BY_NAME.of(sender))))
         self._show(step)
 
-    def _tell_first_reply(self, entry: Entry, answer: Answer) -> None:
+    def _tell_first_reply(self, entry: Entry, sender: Address, answer: Answer) -> None:
+        """Tell one member's reply. The call may go on to wait for those of the others."""
         if answer.caller not in self._own or not (call := self._asked.pop((entry.spawn, answer.number), None)):
             return
         with_bodies, limit = self._detail.with_bodies, self._detail.characters_max
@@ -226,10 +252,12 @@ class JournalTeller(Observer):
         elif with_bodies:
             words = f"gets {' to '.join(reply_text(call, answer, characters_max=CHARACTERS_MAX))}"
         moment = self._moment(entry.seconds, "reply")._replace(request=(answer.caller, answer.number))
-        step = self._step(moment, entry.spawn, words, f"gets {reply} to {request}", _mark(reply.partition(" ")[2]))
+        text = f"gets {reply} to {request} from {self._names.of(sender)}"
+        step = self._step(moment, entry.spawn, words, text, _mark(reply.partition(" ")[2]))
         if self._detail.are_searched:
             texts = (reply_text(call, answer, with_bodies=b, characters_max=None, is_named=True) for b in (True, False))
-            step = _also_worded(step, (f"gets {' to '.join(each)}" for each in texts))
+            senders = (sender, _BY_NAME.of(sender))
+            step = _also_worded(step, (f"gets {' to '.join(each)} from {name}" for each in texts for name in senders))
         self._show(step)
 
     def _moment(self, seconds: float, kind: Kind = "other") -> Moment:

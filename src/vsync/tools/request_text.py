@@ -50,6 +50,7 @@ class Call:
         is_internal: Whether a tool made this request for purposes of its own.
         result_of: Gives what the call returns, from the encoded reply of a member.
         result_name: What that is, if a reader could take it for a value that the application has stored.
+        may_continue: Whether the call may need more than this one request, as a ``take`` does that gets no job.
     """
 
     name: str
@@ -58,6 +59,7 @@ class Call:
     is_internal: bool = False
     result_of: Callable[[bytes], object] = Encoded
     result_name: str = ""
+    may_continue: bool = False
 
     def text(self, *, with_bodies: bool = True, characters_max: int | None = CHARACTERS_MAX) -> str:
         """Return ``stock.put("sold", 3)``; or without bodies, ``stock.put(...)``."""
@@ -213,7 +215,8 @@ def _call_of_a_tool(entry: str, body: bytes) -> Call | None:
         case ["read", "board", name]:
             what, topic = decoder_of(tuple[str, str])(body)
             method = {"values": "read", "wait": "wait_for"}.get(what, what)
-            return Call(f"{name}.{method}", (topic,), result_of=lambda reply: _values(_table(reply)))
+            call = Call(f"{name}.{method}", (topic,), result_of=lambda reply: _values(_table(reply)))
+            return attrs.evolve(call, may_continue=what == "wait")
         case ["set", "configuration", name]:
             return Call(f"{name}.set", (Encoded(decoder_of(bytes)(body)),))
         case ["get", "configuration", name]:
@@ -252,7 +255,7 @@ def _map_read(name: str, query: map_data.Get | map_data.Scan) -> Call:
 
     if isinstance(query, map_data.Get):
         return Call(f"{name}.get", (query.key,), result_of=lambda reply: found(reply).get(query.key))
-    return Call(f"{name}.scan", (query.prefix,), result_of=found)
+    return Call(f"{name}.scan", (query.prefix,), result_of=found, may_continue=True)
 
 
 def _queue_update(name: str, change: queue_data.Change) -> Call | None:
@@ -267,7 +270,7 @@ def _queue_update(name: str, change: queue_data.Change) -> Call | None:
             call = Call(f"{name}.put", (Encoded(change.body),), keywords, result_name="job")
             return attrs.evolve(call, result_of=_job_id) if isinstance(change, queue_data.ReportingPut) else call
         case queue_data.Take():
-            return Call(f"{name}.take", result_of=job)
+            return Call(f"{name}.take", result_of=job, may_continue=True)
         case queue_data.Retry():
             return Call(f"{name}.retry", (change.id,), result_of=_is_not_none)
         case queue_data.Cancel():
@@ -296,7 +299,7 @@ def _call_of_semaphores(entry: str, body: bytes) -> Call | None:
             return Call("revoke", decoder_of(tuple[str, int])(body))
         case session_entries.CLAIM:
             claim = decoder_of(session_entries.SessionClaim)(body)
-            return Call("acquire", (claim.name,), {"session": claim.session, "ticket": claim.ticket})
+            return Call("acquire", (claim.name,), {"session": claim.session, "ticket": claim.ticket}, may_continue=True)
         case session_entries.UNCLAIM:
             session, ticket = decoder_of(tuple[str, int])(body)
             return Call("release", (), {"session": session, "ticket": ticket})

@@ -138,6 +138,10 @@ class JournalRun(Observer):
         if self._is_told:
             self._teller.call_made(call)
 
+    def call_returned(self, caller: str, number: int, seconds: float, place: Place | None) -> None:
+        if self._is_told:
+            self._teller.call_returned(caller, number, seconds, place)
+
     def notice_read(self, entry: Entry) -> None:
         if self._is_told:
             self._teller.notice_read(entry)
@@ -196,6 +200,8 @@ class JournalRun(Observer):
             self._reads.delivered(step, is_target=is_target)
         elif is_target and step.source.is_call and self._call:
             self._stop_at(self._call)
+        elif is_target and step.place:  # a call returns to this line
+            self._stop_at_return(step)
         elif is_target:
             self._stop_at_event(step, None)
 
@@ -216,6 +222,13 @@ class JournalRun(Observer):
         if not self._arguments.step or not self._arguments.bodies:  # else this line has just been shown
             self._print(text_of(self._stop))
         if debugger := self._debugger_in(frames, "the next such call"):
+            debugger.set_trace()
+
+    def _stop_at_return(self, step: ToldStep) -> None:
+        self._stop = step
+        if not self._arguments.step:  # else this line has just been shown
+            self._print(text_of(step))
+        if debugger := self._debugger_in(list(application_frames()), "the next such return"):
             debugger.set_trace()
 
     def _stop_at_line(self, frame: FrameType) -> None:

@@ -3,6 +3,7 @@
 import asyncio
 import bdb
 import contextlib
+import inspect
 import os
 import pdb
 import re
@@ -179,6 +180,7 @@ class Debugger(pdb.Pdb):
         self._first: FrameType | None = frame
         self._on_quit, self._is_over = on_quit, is_over
         self._waiting: list[FrameType] = []
+        self._awaiting: list[FrameType] = []  # the application's frames that wait for the one in which the user steps
 
     def break_at(self, frame: FrameType) -> None:
         """Open before the line that a frame is about to run, and again whenever it is reached. For a trace function."""
@@ -196,7 +198,10 @@ class Debugger(pdb.Pdb):
         self.botframe, self._waiting = frames[-1], frames
         self.interaction(frames[0], None)
         self._waiting = []
-        if self.breaks or self.stoplineno >= 0:  # else the user has continued or quit
+        is_returning = self.stopframe is not self.botframe
+        if self.breaks or self.stoplineno >= 0 or is_returning:  # else the user has continued or quit
+            for frame in frames:
+                frame.f_trace = self.trace_dispatch
             sys.settrace(self.trace_dispatch)
 
     def get_stack(self, f: FrameType | None, t: Any) -> tuple[list[tuple[FrameType, int]], int]:
@@ -208,8 +213,25 @@ class Debugger(pdb.Pdb):
     def interaction(self, frame: FrameType | None, traceback: Any) -> None:
         """Take the user's commands."""
         frame, self._first = self._first or frame, None
+        self._awaiting = []
         if not self._is_over():
             super().interaction(frame, traceback)
+
+    def dispatch_return(self, frame: FrameType, arg: Any) -> Any:
+        """Let `next` and `return` continue in the caller of an `async def`.
+
+        pdb ignores the return of a coroutine, because it looks like a suspension. But the callers run their next line
+        only when the coroutine has ended, so that line is the place to stop.
+        """
+        if frame is self.stopframe and frame.f_code.co_flags & inspect.CO_COROUTINE:
+            self._awaiting = [each for each in application_frames() if each is not frame]
+            for caller in self._awaiting:
+                caller.f_trace = self.trace_dispatch
+        return super().dispatch_return(frame, arg)
+
+    def stop_here(self, frame: FrameType) -> bool:
+        """Return whether to stop in a frame."""
+        return frame in self._awaiting or super().stop_here(frame)
 
     def user_exception(self, frame: FrameType, exc_info: Any) -> None:
         """Each `await` of vsync's code ends with a `StopIteration`, at which `next` would stop."""

@@ -18,6 +18,8 @@ from collections.abc import Awaitable, Callable
 from contextvars import Context, ContextVar, copy_context
 from typing import Any, Final, Protocol, TypeVar
 
+from vsync.types import Address
+
 T = TypeVar("T")
 Callback = Callable[..., object]
 
@@ -46,6 +48,9 @@ class Inputs(Protocol):
     def note_read(self, entry: str, query: bytes, reply: bytes) -> None:
         """A member has answered a read from its own replica. A replay shows that like a call."""
 
+    def note_return(self, caller: Address, number: int) -> None:
+        """The call that has sent this request returns. Its replies do not show when, since it may need any number."""
+
 
 OWNER: Final = ContextVar[Inputs | None]("journal", default=None)
 """The inputs of the application that the running code belongs to, if it has a journal."""
@@ -70,6 +75,12 @@ def awaited(name: str, start: Callable[[], Awaitable[T]], default: T) -> Awaitab
     """Like ``sampled``, for work that takes time. In a replay it ends at the same point among the other inputs."""
     owner = current_inputs()
     return start() if owner is None else owner.awaited(name, start, default)
+
+
+def note_return(caller: Address, number: int) -> None:
+    """Let the journal, if there is one, note that the call that has sent this request returns."""
+    if owner := current_inputs():
+        owner.note_return(caller, number)
 
 
 def is_replay() -> bool:

@@ -27,13 +27,14 @@ from vsync.errors import InputError
 from vsync.node.client import journal_format as entries
 from vsync.node.client.conduct import Conduct
 from vsync.node.client.inputs import OWNER, Callback, LoopHooks, closes_generator
-from vsync.node.client.journal_format import ABOUT, CLOCK, ERRORS, PIECE_BYTES, READ, TASK, Entry, redacted
+from vsync.node.client.journal_format import ABOUT, CLOCK, ERRORS, PIECE_BYTES, READ, RETURN, TASK, Entry, redacted
 from vsync.node.host.log import Log
 from vsync.node.storage.append_file import AppendFile, Rotation
 from vsync.node.values import calls
 from vsync.node.values.bodies import encoded
 from vsync.node.values.frames import framed
 from vsync.node.values.settings import Settings
+from vsync.types import Address
 from vsync.version import __version__
 
 CLOCK_SECONDS: Final = 0.001
@@ -193,6 +194,10 @@ class Recorder:
         """Record a read only on request: a replay has the same replica."""
         if self.records_reads:
             self.write(entries.Sample(READ, 0, (entry, query, reply)))
+
+    def note_return(self, caller: Address, number: int) -> None:
+        """Record that a call returns."""
+        self.write(entries.Sample(RETURN, 0, (str(caller), number)))
 
     # -- The site and the disk ------------------------------------------------------------------
 

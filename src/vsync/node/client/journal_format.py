@@ -42,6 +42,8 @@ CLOCK, ABOUT, TASK = "clock", "about", "task"
 """The names of the samples of the loop's clock, of the node's description, and of the hash of a new task."""
 READ: Final = "read"
 """The name of a sample that only readers need: the entry, query and reply of a read from a member's own replica."""
+RETURN: Final = "return"
+"""The same for the return of a call: the caller and the number of its request. Journals before 0.16.0 have none."""
 STAY: Final = "stay"
 """The name of the work that ``vsync.run`` awaits once ``main`` has returned: it waits while others need the node."""
 

@@ -56,6 +56,7 @@ from vsync.testing.players.timer_callbacks import Timer
 from vsync.testing.players.tolerant import TolerantPlayer
 from vsync.testing.virtual_loop import VirtualLoop
 from vsync.tools.rpc.caller import Caller
+from vsync.types import Address
 
 LAST_STEPS_MAX: Final = 10_000
 """How many steps run after the last entry of a killed process. A task may never stop yielding and running again."""
@@ -380,6 +381,11 @@ class ExactPlayer:
         """Tell the observer of a read that needs no call."""
         if not self.is_over:
             self.reader.note_read(entry, query, reply, self.seconds, self.place())
+
+    def note_return(self, caller: Address, number: int) -> None:
+        """Tell the observer that a call returns."""
+        if not self.is_over:
+            self.reader.observer.call_returned(str(caller), number, self.seconds, self.place())
 
     def _sample(self, name: str) -> Any:
         self._readings[name] += 1

@@ -19,6 +19,7 @@ from msgspec.structs import replace
 from vsync.errors import InputError
 from vsync.node.client.journal_format import (
     READ,
+    RETURN,
     STAY,
     Closed,
     Entry,
@@ -57,6 +58,9 @@ class Observer:
     def call_made(self, call: MadeCall) -> None:
         """The application makes a call. The code that makes it is still on the stack."""
 
+    def call_returned(self, caller: str, number: int, seconds: float, place: Place | None) -> None:
+        """The call that has sent the request with this number returns to the process ``caller``."""
+
     def notice_read(self, entry: Entry) -> None:
         """The application gets a notice of the journal."""
 
@@ -82,8 +86,8 @@ class Reader:
         entries = entries_of(journal) if isinstance(journal, Path) else journal
         self.observer = Observer()
         self._is_alone = not compares  # no application runs, so the observer is told of the journal's calls
-        # An application that is replayed makes its reads itself.
-        entries = (each for each in entries if not (compares and _is_read(each)))
+        # An application that is replayed makes its reads itself, and returns from its calls itself.
+        entries = (each for each in entries if not (compares and _is_only_for_readers(each)))
         first = next(entries, None)
         match first and first.what:
             case Opened() as opened:
@@ -156,6 +160,8 @@ class Reader:
                 self._note_requests(what)
             case Sample(name, _, [str() as read, bytes() as query, bytes() as reply]) if name == READ:
                 self.note_read(read, query, reply, entry.seconds, None)
+            case Sample(name, _, [str() as caller, int() as number]) if name == RETURN:
+                self.observer.call_returned(caller, number, entry.seconds, None)
         if isinstance(what, calls.Notice):
             self.observer.notice_read(entry)
         elif isinstance(what, calls.Call) and self._is_alone:
@@ -252,5 +258,5 @@ class Reader:
                 self.comparison.add(made, is_recorded=is_recorded)
 
 
-def _is_read(entry: Entry) -> bool:
-    return type(entry.what) is Sample and entry.what.name == READ
+def _is_only_for_readers(entry: Entry) -> bool:
+    return type(entry.what) is Sample and entry.what.name in (READ, RETURN)

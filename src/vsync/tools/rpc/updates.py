@@ -12,6 +12,7 @@ from contextvars import ContextVar
 from typing import Any, Final, NamedTuple
 
 from vsync.messages import Primitive
+from vsync.node.client.inputs import note_return
 from vsync.node.host.log import Log
 from vsync.node.values.bodies import UNREADABLE, checked_decoder_of
 from vsync.node.values.events import Excluded
@@ -71,9 +72,12 @@ async def update_everywhere(
         raise
     if batch.results:
         try:
-            return decode(batch.results[index])
+            result = decode(batch.results[index])
         except UNREADABLE:
             pass  # reported below
+        else:
+            note_return(caller.process.address, batch.first + index)
+            return result
     if not batch.is_over:
         raise Excluded(caller.process.ended)
     call, subject = batch.single(index, returns), of or Subject(entry, change, kind)
@@ -92,6 +96,7 @@ async def update_everywhere(
         Log(caller.process.settings.address).warning("the replicas give different results", item=name, of=results)
         if report := ON_DIFFERENT_RESULTS.get():
             report(DifferentResults(name, subject.change, replies, (caller.process.address, batch.first + index)))
+    note_return(caller.process.address, batch.first + index)
     return replies[0].body
 
 
