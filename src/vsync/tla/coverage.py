@@ -2,9 +2,15 @@
 
 from collections import Counter
 from collections.abc import Iterable
+from typing import Final
 
 from vsync.modelcheck.evaluator.messages import Lineage
 from vsync.tla.specification import Run, Specification, names_in
+
+_NEVER_ALONE: Final = (
+    "* Each of these steps also fits another action, so the code may never have taken this one. "
+    "Compare a variable that tells them apart."
+)
 
 
 class Coverage:
@@ -12,6 +18,7 @@ class Coverage:
 
     def __init__(self) -> None:
         self._counts: Counter[Lineage] = Counter()
+        self._fitted_alone: set[str] = set()
         self._steps = 0
         self._methods: set[str] = set()
         self._called: set[str] = set()
@@ -19,6 +26,7 @@ class Coverage:
     def add(self, run: Run, methods: Iterable[str], called: Iterable[str]) -> None:
         """Counts a run, given the actions that have a method, and those that its steps have named."""
         self._counts += run._counts
+        self._fitted_alone |= run._fitted_alone
         self._steps += run._steps
         self._methods.update(methods)
         self._called.update(called)
@@ -47,5 +55,7 @@ class Coverage:
         counts: Counter[str] = Counter()
         for lineage, count in sorted(self._counts.items()):
             counts[lineage[-1]] += count
-        told = ", ".join(f"{name} {count:,}" for name, count in counts.most_common())
-        return f"{module} accepts {self._steps:,} steps{': ' * bool(told)}{told}."
+        ambiguous = counts.keys() - self._fitted_alone
+        told = ", ".join(f"{name} {count:,}{'*' * (name in ambiguous)}" for name, count in counts.most_common())
+        summary = f"{module} accepts {self._steps:,} steps{': ' * bool(told)}{told}."
+        return f"{summary}\n{_NEVER_ALONE}" if ambiguous else summary

@@ -3,12 +3,16 @@
 Each move is one number, followed by the choices behind the arguments of a rule. That is also so for the moves that are
 repeated from an earlier run. So the stored choices repeat the run in any process, without the runs before it. When
 Hypothesis gives such choices, from its database or in order to shrink them, the chooser has no say.
+
+In an `overlapping` test, a second number follows the first. It is 0 if the loop runs until it is idle, and otherwise
+one more than the iterations before its pause.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack
 from typing import Any, Final, NamedTuple
 
 from hypothesis import strategies as st
@@ -18,9 +22,10 @@ from vsync.testing import hypothesis_internals as internals
 from vsync.testing import programs
 from vsync.tla.chooser import Chooser, Move
 from vsync.tla.example import Example
+from vsync.tla.interrupts import keeping_interrupts
 from vsync.tla.methods import INIT
 from vsync.tla.outcome import Obstacles
-from vsync.tla.reports import Choice, ChosenStep
+from vsync.tla.reports import RESUME, Choice, ChosenStep, pause
 from vsync.tla.search import Search
 
 _SEEDS: Final = st.binary(min_size=8, max_size=8)
@@ -48,17 +53,18 @@ class DrawnRun:
         self._move: Move | None = None
         self._is_choosing = False
         self._obstacles = Obstacles()
+        self._until_end = ExitStack()
         internals.steer(
             example.machine, begin=self._begin, between_steps=self._between_steps, draw_rule=self._draw_rule
         )
 
     def take_chosen_step(self) -> None:
-        """Takes the step that was drawn. There is none if the number was that of a move which is not possible."""
+        """Takes the step that was drawn. If the number was that of an impossible move, a paused loop continues."""
         __tracebackhide__ = True
         if self._move is not None:
-            choice = Choice(self._actions[self._move.kind], self._move.arguments)
-            self._recorder.steps.append(ChosenStep(choice, {}))
-            choice.function(self._example.machine)
+            self._make(ChosenStep(Choice(self._actions[self._move.kind], self._move.arguments), {}))
+        elif self._example.is_paused:
+            self._make(RESUME)
 
     def call(self, rule: internals.Rule, function: Callable[..., Any], arguments: Mapping[str, Any]) -> Any:
         """Makes the call of a rule or an invariant."""
@@ -68,6 +74,16 @@ class DrawnRun:
 
     def end(self, error: BaseException | None) -> None:
         """Tells the search how the run has ended."""
+        __tracebackhide__ = True
+        with self._until_end:
+            self._tell_search(error)
+
+    def _make(self, step: programs.Step) -> None:
+        __tracebackhide__ = True
+        self._recorder.steps.append(step)
+        step.rule.function(self._example.machine)
+
+    def _tell_search(self, error: BaseException | None) -> None:
         __tracebackhide__ = True
         if self._search is None:
             return
@@ -85,10 +101,12 @@ class DrawnRun:
     def _begin(self) -> None:
         __tracebackhide__ = True
         example, machine = self._example, self._example.machine
+        self._until_end.enter_context(keeping_interrupts())
         self.has_begun, example.explains = True, False
         self._choosing, self._recorder = internals.Choosing(), programs.Recorder()
         self._recorder.begin()
         search = self._search = Search.of(machine, self._choosing)
+        example.on_thread = search.note_refusal
         self._is_free = search.may_choose(self._choosing)
         if self._is_free:
             self._choosing.supply(())  # Hypothesis would spend five runs in six on variants of the one before
@@ -101,7 +119,9 @@ class DrawnRun:
             name = type(machine).__name__
             raise InputError(f"{name} would take no step: add a method with the name of an action, or a rule")
         self._kinds = len(self._actions) + len(self._rules)
-        self._chooser = Chooser(search.explorer, seed, len(self._actions), len(self._rules))
+        self._chooser = Chooser(
+            search.explorer, seed, len(self._actions), len(self._rules), overlapping=machine.overlapping
+        )
         self._steps_left = search.settings.stateful_step_count
         self._noted = _Position(self._choosing.count, 0, Counter())
         initial_values = example.initial_values()
@@ -134,7 +154,8 @@ class DrawnRun:
         run, earlier = self._example.begin(), self._noted
         counted = [(action, None) for action in sorted(run._counts - earlier.counts)]
         steps = self._example.steps[earlier.steps :]
-        self._chooser.note(self._move, self._choosing.made(earlier.choices), run._states, [*counted, *steps])
+        state = (run._states, self._example.is_paused)
+        self._chooser.note(self._move, self._choosing.made(earlier.choices), state, [*counted, *steps])
         if self._move is not None:
             self._chooser.note_arguments(self._move.kind, self._choosing.made(self._first_of_arguments))
         self._move, self._noted = None, _Position(self._choosing.count, len(self._example.steps), run._counts.copy())
@@ -143,12 +164,24 @@ class DrawnRun:
         __tracebackhide__ = True
         is_over = self._steps_left == 0 or self._chooser.has_given_up
         chosen = None if is_over else self._chooser.move(self._offers)
-        if chosen is None:
+        if chosen is not None:
+            kind, index = chosen
+            numbers = (index * self._kinds + kind, *self._choose_pause())
+            self._choosing.supply_step((*numbers, *self._chooser.reused_arguments(kind)))
+        elif not self._example.is_paused:
             self._note_obstacles(has_no_move=not is_over)
             self._choosing.end_run()
+        elif is_over:
+            self._choosing.end_run()
         else:
-            kind, index = chosen
-            self._choosing.supply_step((index * self._kinds + kind, *self._chooser.reused_arguments(kind)))
+            # No move is possible until the tasks have gone on. Any number stands for that, since all are impossible.
+            self._choosing.supply_step((0, 0))
+
+    def _choose_pause(self) -> tuple[int, ...]:
+        if not self._example.machine.overlapping:
+            return ()
+        iterations = self._chooser.pause(is_paused=self._example.is_paused)
+        return (0 if iterations is None else iterations + 1,)
 
     def _note_obstacles(self, *, has_no_move: bool) -> None:
         """Finds out why actions are not offered at the end of the run, if it is stuck or no run has taken them."""
@@ -165,7 +198,11 @@ class DrawnRun:
     def _draw_rule(self) -> tuple[internals.Rule, dict[str, Any]]:
         __tracebackhide__ = True
         self._is_choosing = True
-        drawn = self._rule_for(*divmod(self._choosing.draw_number(), self._kinds))
+        index, kind = divmod(self._choosing.draw_number(), self._kinds)
+        pause_number = self._choosing.draw_number() if self._example.machine.overlapping else 0
+        drawn = self._rule_for(index, kind)
+        if pause_number and self._move is not None:
+            self._make(pause(pause_number - 1))
         self._is_choosing = False
         return drawn
 

@@ -2,7 +2,8 @@
 
 Hypothesis shrinks the arguments of the machine's own rules. It is slow to shorten a run, though, since a choice means
 another step once an earlier one is gone. So the calls of a failing run are left out one by one, as for a
-`NodesMachine`.
+`NodesMachine`. A pause of the loop is a call of its own, so the overlaps that a failure does not need are left out
+in the same way.
 """
 
 from __future__ import annotations
@@ -25,6 +26,7 @@ from vsync.testing import programs
 from vsync.testing.failures import cause_of, kinds, numbered, smallest, with_own_frames
 from vsync.testing.hypothesis_internals import Choices, NotAllowed, drops_run, how_to_reproduce
 from vsync.tla.example import Example
+from vsync.tla.interrupts import keeping_interrupts
 from vsync.tla.methods import INIT, name_in_python
 from vsync.tla.specification import call_text
 from vsync.tla.values import Record, in_python
@@ -34,6 +36,7 @@ if TYPE_CHECKING:
 
 NO_VERDICT: Final = (Undecided, InputError, EngineError)
 """The errors that say nothing about the code, so that a shorter run would be no help."""
+_PAUSE: Final = "pause_loop_in_next_step"
 
 
 @frozen
@@ -55,6 +58,36 @@ class ChosenStep(programs.Step):
     def __str__(self) -> str:
         arguments = "".join(f", {name_in_python(name)}={in_python(value)}" for name, value in self.rule.arguments)
         return f"{programs.MACHINE}.take_step({self.rule.action!r}{arguments})"
+
+
+@frozen
+class LoopControl:
+    """A call by which the search pauses the loop, or lets it continue. Like a `Choice`, it stands in for a rule."""
+
+    method: str
+    argument: int
+    preconditions = targets = ()
+
+    def function(self, machine: SpecificationMachine) -> None:
+        """Make the call."""
+        getattr(machine, self.method)(self.argument)
+
+
+class LoopStep(programs.Step):
+    """The call for a `LoopControl`."""
+
+    def __str__(self) -> str:
+        argument = f"iterations={self.rule.argument}" if self.rule.method == _PAUSE else self.rule.argument
+        return f"{programs.MACHINE}.{self.rule.method}({argument})"
+
+
+def pause(iterations: int) -> LoopStep:
+    """Returns the call that pauses the loop in the next step."""
+    return LoopStep(LoopControl(_PAUSE, iterations), {})
+
+
+RESUME: Final = LoopStep(LoopControl("advance_time", 0), {})
+"""The call that lets a paused loop run until it is idle."""
 
 
 @frozen(kw_only=True)
@@ -150,8 +183,14 @@ def _shrunk(found: Failure) -> Failure:
 
     rest = [call for call in found.calls if not is_needed(call)]
     if fails(rest):
-        smallest(rest, fails, programs.without_one_argument)
+        smallest(rest, fails, _simpler)
     return best
+
+
+def _simpler(call: programs.Step) -> Iterator[programs.Step]:
+    if isinstance(call, LoopStep):
+        return map(pause, range(call.rule.argument))
+    return programs.without_one_argument(call)
 
 
 def _repeated(found: Failure, calls: Sequence[programs.Step], *, explains: bool) -> Failure | None:
@@ -160,7 +199,7 @@ def _repeated(found: Failure, calls: Sequence[programs.Step], *, explains: bool)
     example = found.example
     random.seed(0)  # as Hypothesis does for each example
     try:
-        with example.machine._create_another() as machine:
+        with keeping_interrupts(), example.machine._create_another() as machine:
             example = machine._example
             example.explains = explains
             programs.execute(machine, _still_offered(calls, example), made)

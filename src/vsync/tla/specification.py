@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from typing import Any, Final
 
@@ -15,7 +15,6 @@ from vsync.tla.session import Session
 from vsync.tla.source import read_source
 from vsync.tla.values import in_python, named
 
-_MAY_DECLINE: Final = "The code has changed nothing. If it may decline this step, let a rule tell it when it is taken."
 _OPTION_OF_COMMANDS: Final = " with --spec-directory or"
 """In the advice for a missing module. A test cannot follow that part."""
 
@@ -25,8 +24,10 @@ class Specification:
 
     The configuration gives the initial predicate, the next-state relation and the invariants. By default those are
     ``Init``, ``Next`` and none. A constraint does not end a run, but as in TLC, the invariants are checked only up
-    to the first state beyond it. The other sections are left out, since they are about TLC's search. So temporal
-    properties are not checked. A warning says so, unless you give a ``config`` without ``PROPERTY``.
+    to the first state beyond it. A constraint that has a value only in TLC's search, such as one with
+    ``TLCGet("level")``, counts as false, with a warning. The other sections are left out, since they are about that
+    search. So temporal properties are not checked. A warning says so, unless you give a ``config`` without
+    ``PROPERTY``.
 
     Args:
         module: The ``.tla`` file, from the working directory. For PlusCal, it must have the translation. The modules
@@ -101,6 +102,7 @@ class Run:
         self._latest: tuple[str, Named] | None = None
         self._uncounted: list[Step] = []  # the steps since the variables were last compared
         self._counts: Counter[Lineage] = Counter()
+        self._fitted_alone: set[str] = set()  # the actions that were the only possible meaning of some step
         self._steps = 0  # how many have been counted
         self._states: tuple[State, ...] = ()
         states, broken = session.stepper("the initial states").start(chosen)
@@ -163,15 +165,18 @@ class Run:
         self._states = step.states
         self._uncounted.append(step)
 
-    def _compare(self, variables: Named) -> None:
-        """Keeps the states that have these values, and counts the steps that lead to those."""
+    def _compare(self, variables: Named, waiting: Callable[[], list[str]] = list) -> None:
+        """Keeps the states that have these values, and counts the steps that lead to those.
+
+        For the advice in a failure, `waiting` returns the names of the async methods that have not ended.
+        """
         __tracebackhide__ = True
         matching = self._session.stepper("the variables").matching(self._states, variables)
         if not matching:
             stepper = self._session.stepper()
             reason = stepper.why_different(self._states, variables, bool(self._latest)) if self._explains else []
             if self._explains and self._is_as_before(variables):
-                reason = [*reason, _MAY_DECLINE]
+                reason = [*reason, _advice_if_unchanged(waiting())]
             when = f"after the step {call_text(*self._latest)}" if self._latest else "at the start"
             raise _failure(f"The code differs from {self._session.name} {when}.", reason)
         self._states, reached = matching, set(matching)
@@ -180,6 +185,8 @@ class Run:
             reached = _with_earlier(reached, step.unrecorded)
             taken = [edge for edge in step.edges if edge[1] in reached]
             self._counts.update({lineage for _, _, lineages in taken for lineage in lineages})
+            meanings = [{lineage[-1] for lineage in lineages} for _, _, lineages in taken]
+            self._fitted_alone.update(set.intersection(*meanings) if meanings else ())
             self._steps += 1
             reached = {before for before, _, _ in taken}
         self._session.forget_if_full()
@@ -218,6 +225,15 @@ def _with_earlier(states: set[State], steps: Iterable[tuple[State, State]]) -> s
         found |= new
         waiting += new
     return found
+
+
+def _advice_if_unchanged(waiting: list[str]) -> str:
+    if waiting:
+        return (
+            f"The code's values are the same as before, and a call of {' and of '.join(waiting)} is still waiting. "
+            "If the specification lets it continue, the code has not woken it."
+        )
+    return "The code has changed nothing. If it may decline this step, let a rule tell it when it is taken."
 
 
 def _failure(headline: str, reason: Iterable[str]) -> AssertionError:

@@ -136,6 +136,14 @@ def test_a_step_counts_as_the_action_that_it_takes_in_each_conjunct(till):
     assert missing == ["B", "Day"]
 
 
+def test_an_action_is_marked_until_some_step_has_fitted_it_alone(till):
+    specification = till(r"(A \/ B) /\ (Day \/ Night)")
+    summary, _ = result(specification, ("A",))
+    assert summary.startswith("Till accepts 1 steps: A 1, Day 1*, Night 1*.\n* Each of these steps also fits another")
+    summary, _ = result(specification, ("A", {}, {"y": 2}), ("A",))
+    assert summary.startswith("Till accepts 2 steps: A 2, Night 2, Day 1*.")
+
+
 def test_an_alternative_without_a_name_is_taken_by_its_label_or_as_the_relation(till):
     specification = till(r"(A /\ y' = 1) \/ (A /\ y' = 2)")
     assert result(specification, ("y' = 1",))[1] == ["y' = 2"]

@@ -68,9 +68,9 @@ def test_a_run_goes_on_beyond_a_constraint_without_its_invariants(lease, numbers
     take(lease, *numbers)
 
 
-def test_a_constraint_without_a_value_excludes_nothing(module, tmp_path):
+def test_a_constraint_without_a_value_ends_the_checking_of_invariants_with_a_warning(module, tmp_path):
     (tmp_path / "Other.cfg").write_text("CONSTANT Nodes = {} INVARIANT Lucky CONSTRAINT OnlyInSearch")
-    with pytest.raises(AssertionError, match="violates its own invariant Lucky"):
+    with pytest.warns(UserWarning, match="the invariants are not checked"):
         take(Specification(module, config=tmp_path / "Other.cfg", constants=CONSTANTS), 1, 3)
 
 

@@ -4,12 +4,14 @@ TLC checks the first state beyond a constraint, and goes no further. So an invar
 that far, where the configuration replaces `Nat` by a finite set. A run of a test does go further, but its invariants
 are no longer checked, even if it comes back.
 
+Some constraints have a value only in TLC's own search, such as `TLCGet("level") < 9`. We cannot tell where one of those
+ends, and right code must not fail beyond it. So it counts as false, with a warning.
+
 That depends on the way to a state, and no answer of the evaluator may depend on earlier ones. So the number by which a
 state is known says it: the fingerprint, plus `_SPAN` for the first state beyond, or twice that for all later ones.
 """
 
 from collections.abc import Iterable
-from contextlib import suppress
 from typing import Any, Final
 
 from jpype import JException
@@ -19,13 +21,17 @@ from vsync.modelcheck.evaluator.model import Model, fingerprint
 
 _SPAN: Final = 2**64
 """How many fingerprints there are. Half of them are negative."""
+_HAS_NO_VALUE: Final = (
+    "A constraint cannot be evaluated, so the invariants are not checked in the rest of the run. One that uses TLCGet "
+    "has a value only in TLC's own search. Give the test a configuration whose constraints use only the variables."
+)
 
 
 class Constraints:
     """The CONSTRAINTS and ACTION_CONSTRAINTS of a model."""
 
     def __init__(self, model: Model) -> None:
-        self._tool = model.tool
+        self._tool, self._output = model.tool, model.output
         self._exist = bool(len(model.tool.getModelConstraints()) or len(model.tool.getActionConstraints()))
 
     def number(self, state: Any, before: Any = None, number_before: State = 0) -> State:
@@ -36,9 +42,11 @@ class Constraints:
         return known_as + _SPAN if self._exist and self._exclude(before, state) else known_as
 
     def _exclude(self, before: Any, state: Any) -> bool:
-        with suppress(JException):  # some have a value only in TLC's own search, such as TLCGet("queue") < 9
+        try:
             return not (self._tool.isInModel(state) and (before is None or self._tool.isInActions(before, state)))
-        return False
+        except JException:
+            self._output.warn(_HAS_NO_VALUE)
+            return True
 
 
 def is_checked(state: State) -> bool:

@@ -52,6 +52,11 @@ class Output:
         self._bytes = JClass("java.io.ByteArrayOutputStream")()
         tool_io = JClass("util.ToolIO")
         tool_io.out = tool_io.err = JClass("java.io.PrintStream")(self._bytes, True, "UTF-8")
+        self._stream = tool_io.out
+
+    def warn(self, text: str) -> None:
+        """Adds a warning of ours, in the form in which TLC prints its own, so that it reaches the caller too."""
+        self._stream.println(f"Warning: {text}\n(Use the -nowarning option to disable this warning.)")
 
     def take(self) -> str:
         """Returns what they have printed since the last call."""
@@ -69,11 +74,13 @@ class Model:
 
     Attributes:
         tool: TLC's evaluator.
+        output: What it prints.
         empty: The context that binds no name.
     """
 
     def __init__(self, source: ModelSource, scratch: Path, output: Output, definitions: str = "") -> None:
         self.source, self._scratch = source, scratch
+        self.output = output
         self.alphabet = Alphabet()
         for name, text in _files(source, definitions):
             (scratch / name).write_text(self.alphabet.in_source(text), encoding="utf-8")
