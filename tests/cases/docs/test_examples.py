@@ -17,7 +17,7 @@ from vsync.learn.rules import Rule
 
 NOT_RUN = {
     "docs/reference/models.md": 1,
-    "docs/reference/trace-modules.md": 3,
+    "docs/reference/trace-modules.md": 4,
     "README.md": 1,
     "docs/contributing/index.md": 4,
     "docs/guides/histories.md": 1,
