@@ -6,6 +6,18 @@ finds the outcome of its own request in its replica. A client first *attaches*, 
 outcomes. The failure of a holder is one more input in that order. Semaphores and transactions have a machine each, and
 neither sees the waits of the other. Begin with ``attachments``, then read ``semaphores`` and ``claims``.
 
+The package uses these terms:
+
+- A *permit* is the right to hold a semaphore. *P* is the request for one, and *V* its release.
+- A *claim* is the members' record of such a request, while it waits or holds.
+- A *kept* permit is not released when its holder fails (``free_on_failure=False``). It is then *abandoned*.
+- An *attachment* is one process's connection to the locks of one service. It ends when they may be lost.
+- An *actor* is the task or thread that holds a permit, or waits for one.
+- An *heir* is the member that inherits the permits of the member that it replaces in a migration.
+- After a restart, a service grants nothing during a *grace period*, so that sessions can reclaim their permits. A
+  *mark* is a value of the watermark that stores the length of that period.
+- A *branch* is a transaction with those nested in it, and a *family* is the branch of an outermost transaction.
+
 Semaphores:
 
 - ``semaphores``: ``Semaphores``, the handle that applications use.
@@ -18,7 +30,7 @@ Semaphores:
 - ``session_permits``, ``session_entries``: a permit that belongs to a ``Session``, at its holder and at the members.
 - ``kept_locks``: a permit that stays taken when its holder fails is logged, and survives a restart.
 - ``grace_period``: how long a service that has lost its locks waits for sessions to reclaim theirs.
-- ``lowering``: that wait gets shorter again when sessions have released their locks.
+- ``lowering``: shortens that wait again when sessions have released their locks.
 
 Transactions:
 
@@ -40,9 +52,9 @@ Both:
 - ``refusals``: ``Deadlock`` and ``Abandoned``.
 - ``wait_graph``: reachability in a graph of waits.
 
-A lock alone cannot protect an outside resource. The holder a pauses just before a write, is excluded, and b gets the
-semaphore; then a wakes up and writes. So each grant has a fencing token, and the resource rejects a smaller one than it
-has seen.
+A lock alone cannot protect an outside resource. Suppose that the holder A pauses just before a write, and is excluded.
+B gets the semaphore, and then A wakes up and writes. So each grant has a fencing token, and the resource rejects a
+token that is smaller than one that it has seen.
 
 A child transaction's locks go to its parent when it commits. If they were released, another transaction could read the
 old value of a key that the child has written, and update it; the parent's commit would then overwrite that update.

@@ -1,8 +1,11 @@
-"""Actors: who holds a lock and waits for the next. That is a task, or the thread of a blocking program.
+"""Identifies the *actors* that hold semaphores and wait for them.
 
-An actor waits for the locks that it has requested itself, and for those of the tasks that it awaits
-(``blocked_holders``). If it waits for an event or a queue instead, nobody can tell which task will end that wait. What
-is known is which task was created by which, and that is enough for a warning in the log.
+An actor is a task, or a thread of a blocking program.
+
+The members detect deadlocks from what each actor holds and waits for. An actor waits for the locks that it has
+requested itself, and for the locks that are requested by the tasks that it awaits (see ``blocked_holders``). If an
+actor waits for an event or a queue instead, nobody can know which task will end that wait. But we do know which task
+has created which, and that is enough to log a warning about a possible deadlock.
 """
 
 from __future__ import annotations
@@ -17,26 +20,27 @@ from vsync.tools.rpc.caller import Caller
 Task = asyncio.Task[Any]
 
 ACTS_FOR: Final = ContextVar[object]("acts_for", default=None)
-"""The blocking client sets this in a task that takes a lock for a thread."""
+"""The thread on whose behalf the current task takes a lock. The blocking client sets this; otherwise it is None."""
 _LINEAGE: Final = ContextVar[tuple[weakref.ref[Task], ...]]("lineage", default=())
 
 
 class ActorNumbers(weakref.WeakKeyDictionary[object, int]):
-    """The numbers by which members know the actors of one process."""
+    """Maps each actor (task or thread) of one process to the number that identifies it in requests to the members."""
 
 
 class Releases:
-    """The releases in flight of the permits that one process has claimed, in whichever session.
+    """Tracks the background tasks that are still releasing permits of one process, by service and by actor.
 
-    A block that is interrupted does not wait for its release. Its task has to do that before its next request.
-    Otherwise the members would think that it still holds the permit, and might report a deadlock that does not exist.
+    When the body of an ``async with`` is interrupted, it does not wait until its permit is released. The same actor
+    must then wait for that release before it requests another permit. Otherwise the members would think that it still
+    holds the first permit, and might report a deadlock that does not exist.
     """
 
     def __init__(self) -> None:
         self._tasks: dict[tuple[str, object], set[Task]] = {}  # by service and actor
 
     def add(self, release: Task, service: str, actor: object) -> None:
-        """Note a release until it ends."""
+        """Track the task ``release``, which releases a permit of ``actor`` at ``service``, until that task ends."""
 
         def ended(release: Task) -> None:
             own.remove(release)
@@ -48,17 +52,20 @@ class Releases:
         release.add_done_callback(ended)
 
     def in_flight(self, service: str, actor: object) -> bool:
-        """Whether an actor has any."""
+        """Return whether a permit of ``actor`` at ``service`` is still being released."""
         return (service, actor) in self._tasks
 
     async def wait(self, service: str, actor: object) -> None:
-        """Wait for those of one actor."""
+        """Wait until the releases that ``actor`` has begun at ``service`` have ended."""
         if self.in_flight(service, actor):
             await asyncio.wait(self._tasks[service, actor])
 
 
 def number_of(actor: object, caller: Caller) -> int:
-    """Return the number of an actor; a new one for None."""
+    """Return the number that identifies ``actor`` to the members, and assign one on first use.
+
+    If ``actor`` is None, as for a detached permit, return a new number that no actor has.
+    """
     number = next(caller.tickets)
     return caller.share(ActorNumbers).setdefault(actor, number) if actor else number
 
@@ -69,7 +76,9 @@ def current_actor() -> object:
 
 
 def note_as_creator() -> None:
-    """Make the running task one of the ``creators`` of all tasks that it creates from now on."""
+    """Record the running task in its context, so that ``creators`` lists it in each task that it creates from now
+    on.
+    """
     task = asyncio.current_task()
     assert task is not None
     if weakref.ref(task) not in _LINEAGE.get():
@@ -77,6 +86,9 @@ def note_as_creator() -> None:
 
 
 def creators() -> list[Task]:
-    """Return the noted tasks that have created the running one, directly or through others, and have not ended."""
+    """Return the unfinished tasks that have created the running task, directly or through other tasks.
+
+    Only tasks that have called ``note_as_creator`` are listed.
+    """
     tasks = (each() for each in _LINEAGE.get())
     return [task for task in tasks if task and not task.done() and task is not asyncio.current_task()]

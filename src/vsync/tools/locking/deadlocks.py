@@ -1,11 +1,13 @@
 """The search for deadlocks among transactions. This does no I/O.
 
-The graph has an edge from one branch to another if a request in the first waits for the second to end. All such
-requests share that edge, so a search does not grow with the number of keys. The edges of a request are computed when a
-search needs them, and kept until its queues change. No result depends on what is kept.
+The nodes of the wait-for graph are *branches*: transactions together with their descendants. There is an edge from one
+branch to another if a request in the first waits for the second to end. All such requests share that edge, so a search
+does not grow with the number of keys. The edges of a request are computed when a search needs them, and cached until
+its queues change. No result depends on what is cached.
 
-A search runs in both directions by turns, and ends as soon as one shows that there is no cycle. So a long queue costs
-nothing at its end, where nobody waits behind, or at its head, where nobody waits in front.
+A search follows the edges forwards and backwards by turns, and ends as soon as either direction shows that there is no
+cycle. So a long queue costs nothing for its last request, which nobody waits for, or for its first, which waits for
+nobody in the queue.
 
 Spec: Transactions (WaitsFor, Deadlocked, Yields).
 Paper: Birman and Joseph 1987, section 3.11.
@@ -24,41 +26,54 @@ from vsync.tools.locking.lock_table import BranchId, FamilyId, K, Lock, LockQueu
 from vsync.tools.locking.wait_graph import behind
 
 BACKWARD_STEPS: Final = 8
-"""For each step forward, which may have to compute edges."""
+"""How many steps the search takes backwards for each step forwards, which is dearer since it may have to compute edges.
+"""
 
 Suspect = Lock | FamilyId
 """A request that may be in a deadlock, or a family of which any request may be."""
 
 
 class Deadlocks:
-    """It has to be told of each change of its table."""
+    """Finds deadlocks among the transactions in a ``LockTable``, and chooses the request to refuse.
+
+    It caches the edges of the wait-for graph, so call ``forget`` or ``remove`` after each change of the table.
+    """
 
     def __init__(self, table: LockTable) -> None:
         self._table = table
-        self._edges: dict[BranchId, dict[BranchId, list[Lock]]] = {}  # each with its requests, by ``_youth``
-        self._known: dict[Lock, tuple[set[BranchId], LockQueue]] = {}  # the requests whose edges are there
+        self._edges: dict[BranchId, dict[BranchId, list[Lock]]] = {}  # each edge's requests, by ``_youth``
+        self._known: dict[Lock, tuple[set[BranchId], LockQueue]] = {}  # the requests whose edges are cached
         self._known_in: dict[LockQueue, set[Lock]] = {}
         self._unknown: dict[FamilyId, set[Lock]] = {}
 
     def victim(self, suspects: Iterable[Suspect]) -> Lock | None:
-        """The request to refuse, if each deadlock includes one of the suspects."""
+        """Return the request to refuse in order to break a deadlock, or None if there is no deadlock.
+
+        Only deadlocks that include one of the ``suspects`` are found. The youngest request in them is chosen.
+        """
         return max((lock for each in suspects for lock in self._victims_near(each)), key=_youth, default=None)
 
     def forget(self, requests: Iterable[Lock] = (), queues: Iterable[LockQueue] = ()) -> None:
-        """Note that these requests are new or may wait for others than before, and so may those in these queues."""
+        """Drop the cached edges of ``requests``, and of all requests in ``queues``, so that the next search computes
+        them.
+
+        Call this for requests that are new, or that may now wait for other transactions than before.
+        """
         for lock in [*requests, *(x for each in queues for x in self._known_in.get(each, ()))]:
             self._unlink(lock)
             self._unknown.setdefault(lock.family, set()).add(lock)
 
     def remove(self, lock: Lock) -> None:
-        """Note that a request no longer waits."""
+        """Remove the request ``lock`` from the wait-for graph, because it no longer waits."""
         self._unlink(lock)
         _discard(self._unknown, lock.family, lock)
 
     # -- Searches -------------------------------------------------------------------------------
 
     def _victims_near(self, suspect: Suspect) -> list[Lock]:
-        """The youngest request of each edge that is on a cycle through the suspect."""
+        """Return the candidates for refusal: the youngest request of each edge that is on a cycle through
+        ``suspect``.
+        """
         family = suspect.family if isinstance(suspect, Lock) else suspect
         if not (branch := self._table.branches.get(family)) or not branch.waiting:
             return []
@@ -82,9 +97,11 @@ class Deadlocks:
         return victims
 
     def _is_second_upgrade(self, lock: Lock) -> bool:
-        """Whether the newest request yields to all others, and it and another one wait to write what both have read.
+        """Return whether the newest request, ``lock``, is the victim of a deadlock between two upgrades of read locks.
 
-        That is the usual deadlock, and a search for it would visit all readers of the key.
+        Suppose that two transactions have read a key, and both now wait to write it. That is the most common deadlock,
+        and the general search would visit all readers of the key to find it. The shortcut applies only if ``lock`` has
+        the lowest priority of all requests, so that the general search would choose it too.
         """
         queue = self._table.queue(lock)
         is_youngest = not lock.age and lock.store == max(self._table.requests_in)
@@ -96,7 +113,10 @@ class Deadlocks:
         )
 
     def _search_forward(self, suspect: Suspect, sources: defaultdict[BranchId, list[BranchId]]) -> Iterator[None]:
-        """Yield before each step. Fill in the ``sources`` of the edges to each branch that the suspect waits for."""
+        """Follow the wait-for graph from ``suspect``, and yield before each step, so that the caller can stop early.
+
+        For each transaction that is reached, this adds to ``sources`` the reached transactions that wait for it.
+        """
         yield
         new = list(self._waits_for(suspect)) if isinstance(suspect, Lock) else [suspect]
         seen = set(new)
@@ -113,7 +133,10 @@ class Deadlocks:
                     new.append(to)
 
     def _search_backward(self, start: FamilyId) -> Iterator[bool]:
-        """Visit the families that may be waiting for this one. Yield for each step whether it leads back to it."""
+        """Visit the outermost transactions that may be waiting for ``start``, directly or indirectly.
+
+        After each step, this yields whether that step has led back to ``start``, which means that there may be a cycle.
+        """
         new, seen = [start], {start}
         while new:
             family = self._table.branches[new.pop()]
@@ -132,7 +155,13 @@ class Deadlocks:
     # -- Edges ----------------------------------------------------------------------------------
 
     def _waits_for(self, lock: Lock) -> set[BranchId]:
-        """The branches that have to end before what is in its way does.  Spec: Transactions!Branch."""
+        """Return the transactions that have to end before the request ``lock`` can be granted.
+
+        A committed child passes its locks to its parent. So for each conflicting lock or request, the result has the
+        outermost transaction that contains it but does not contain ``lock``.
+
+        Spec: Transactions!Branch.
+        """
         own, table = lock.branches, self._table
         others = (other for queue in table.overlapping(lock) for other in table.in_the_way(lock, queue))
         return {next(id for id in other.branches if id not in own) for other in others}
@@ -160,7 +189,13 @@ class Deadlocks:
 
 
 def _youth(lock: Lock) -> tuple[float, str, int]:
-    """Among equal ages, the name of the store decides, and then the order.  Spec: Transactions!Yields."""
+    """Return a sort key that is greatest for the request with the lowest priority, which a deadlock refuses.
+
+    A retry ranks by the age of its first attempt, and before any first attempt. Among equal ages, the name of the store
+    decides, and then the order of the requests.
+
+    Spec: Transactions!Yields.
+    """
     return lock.age or math.inf, lock.store, lock.order
 
 

@@ -30,13 +30,17 @@ SKIP: Final = OWN + "skip tokens"
 
 
 class Fencing:
-    """Checks each token that one handle of semaphores is granted, before the application gets it."""
+    """Checks each fencing token that a ``Semaphores`` object is granted, before the application gets it."""
 
     def __init__(self) -> None:
-        self._covered = 0  # the greatest token that the watermark is known to cover
+        self._covered = 0  # the watermark is known to be at least this high
 
     async def is_usable(self, attachment: Attachment, token: int) -> bool:
-        """Cover a token. Return False if it is of an earlier era, and the members have skipped those now.
+        """Return whether ``token`` may be given to the application, after raising the watermark above it.
+
+        A token from before the last forced quorum may be smaller than one that was handed out since. In that case we
+        ask the members to skip all such tokens, and return False. The caller then has to release the permit and ask
+        again.
 
         Spec: Watermarks!Issue.
         """
@@ -50,7 +54,9 @@ class Fencing:
         return not have_skipped
 
     async def _cover(self, process: Process, token: int) -> None:
-        """Wait until no later start of the service can give a smaller token, and the node holds a lease.
+        """Raise the watermark above ``token``, so that the service never issues a smaller one after a restart.
+
+        This also waits until the node holds a lease.
 
         Spec: Watermarks!Raise.
         """
@@ -62,10 +68,11 @@ class Fencing:
 
 
 async def last_token_of_earlier_starts(process: Process) -> int:
-    """Return a number that covers the fencing tokens of all earlier starts.
+    """Return a number that is at least as great as each fencing token that the service has issued before it restarted.
 
-    The last start has rounded the watermark up. Wait for the wall clock to make up for that: otherwise quick starts
-    take the tokens ever further ahead of it, and they decrease once the watermark is lost.
+    The previous run has rounded the watermark up, so it may be ahead of the wall clock. We wait for the clock to catch
+    up. Otherwise quick restarts would take the tokens ever further ahead of the clock, and they would decrease if the
+    watermark were lost.
     """
     watermark = await process.raise_watermark(TOKENS, 0)
     ahead = watermark.value - watermark.clock  # in microseconds
@@ -75,7 +82,7 @@ async def last_token_of_earlier_starts(process: Process) -> int:
 
 
 async def _skip_tokens(attachment: Attachment, era: int) -> bool:
-    """Have all members skip the tokens before an era. Return False if they have failed."""
+    """Ask all members to skip the fencing tokens of the eras before ``era``. Return False if the call has failed."""
     try:
         await attachment.caller.ask(attachment.watch, SKIP, era, "abcast", ALL, bool)
     except CallFailed:

@@ -1,7 +1,12 @@
-"""The watermark by which a service that has lost its locks knows for how long sessions may still rely on them.
+"""Stores the length of a service's next grace period in a watermark of the cluster.
 
-Its value, a *mark*, is a generation in the high bits and a timeout in the low ones. So within a generation the
-watermark keeps the longest timeout, and the next generation can begin with a shorter one.
+A service that restarts has forgotten its locks, but sessions may still rely on them until they time out. So it grants
+nothing during a *grace period*, which is as long as the longest of those timeouts. It learns that length from a
+watermark, which outlasts the service.
+
+The value of the watermark is called a *mark* in this package. Its high bits are a *generation*, and its low bits are a
+timeout in milliseconds. A watermark only grows. So within one generation it keeps the longest timeout, and the timeout
+can become shorter only with the next generation.
 
 Spec: GracePeriod.
 """
@@ -16,46 +21,62 @@ from vsync.node.client.process import Process
 from vsync.node.values.watermark_names import NAME_BYTES_MAX
 
 GENERATION: Final = 1 << 30
-"""More milliseconds than any timeout has."""
+"""The amount by which a mark grows with each generation. It exceeds any timeout in milliseconds."""
 SECONDS_MIN: Final = 1
-"""A holder with a shorter timeout has this long to notice a restart."""
+"""The shortest grace period. A holder with a shorter timeout still gets this long to notice a restart."""
 
 
 async def read_mark(process: Process, service: str) -> int:
-    """Return the mark as this node knows it. That is the latest one if the node has a lease afterwards."""
+    """Return this node's copy of the watermark that stores the grace period of ``service``.
+
+    The value is known to be the latest one only if the node still has its lease after this call.
+    """
     return (await process.raise_watermark(_watermark_of(service), 0)).value
 
 
 async def raise_mark(process: Process, service: str, mark: int) -> int:
-    """Return this mark once all nodes have it."""
+    """Raise the watermark that stores the grace period of ``service``, and return ``mark`` once all nodes have it."""
     await process.raise_watermark(_watermark_of(service), mark)
     return mark
 
 
 async def cover(process: Process, service: str, timeout: float) -> int:
-    """Make the next grace period at least this long, and return the mark.  Spec: GracePeriod!Cover."""
+    """Make the next grace period of ``service`` last at least ``timeout`` seconds, and return the mark that says so.
+
+    Spec: GracePeriod!Cover.
+    """
     return await raise_mark(process, service, mark_of(await read_mark(process, service) // GENERATION, timeout))
 
 
 async def begin(process: Process, service: str) -> int:
-    """Begin a grace period and return its mark, or 0 if none is needed.  Spec: GracePeriod!Start."""
+    """Begin a grace period for a service that is starting, by moving its watermark to the next generation.
+
+    Returns the new mark, from which ``seconds_of`` computes the length of the period, or 0 if no period is needed.
+
+    Spec: GracePeriod!Start.
+    """
     if mark := await read_mark(process, service):
-        await raise_mark(process, service, mark)  # a member may have failed while it raised this
+        await raise_mark(process, service, mark)  # a member may have failed before all nodes had this mark
     return await raise_mark(process, service, mark + GENERATION) if seconds_of(mark) else 0
 
 
 def mark_of(generation: int, *timeouts: float) -> int:
-    """Return the mark that covers these timeouts."""
+    """Return the watermark value of this generation whose grace period is long enough for all ``timeouts``."""
     return generation * GENERATION + max((math.ceil(1000 * max(each, SECONDS_MIN)) for each in timeouts), default=0)
 
 
 def seconds_of(mark: int) -> float:
-    """Return the length of a grace period."""
+    """Return the length in seconds of the grace period that the watermark value ``mark`` encodes."""
     return mark % GENERATION / 1000
 
 
 def is_current(covered: int, mark: int) -> bool:
-    """Whether the present mark still covers what an earlier one did.  Spec: GracePeriod!IsCurrent."""
+    """Return whether the grace period that a holder has asked for with the mark ``covered`` is still guaranteed.
+
+    It is if the watermark's present value, ``mark``, is of the same generation and no smaller.
+
+    Spec: GracePeriod!IsCurrent.
+    """
     return covered <= mark and covered // GENERATION == mark // GENERATION
 
 

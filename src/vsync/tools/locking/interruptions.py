@@ -27,16 +27,22 @@ class Interrupted(Deadlock):
 
 
 class _InterruptedByExclusion(Interrupted, Excluded):
-    """Without a handler, ``vsync.run`` restarts ``main``, as it does outside a session."""
+    """A transaction was interrupted because its process was excluded.
+
+    This is an ``Excluded`` too. So if nobody handles it, ``vsync.run`` restarts ``main``, as it does outside a session.
+    """
 
 
 class _InterruptedByFailure(Interrupted, Unanswered):
-    """All members that knew of the locks have failed."""
+    """A transaction was interrupted because all members that knew of its locks have failed."""
 
 
 @contextlib.contextmanager
 def as_interruption() -> Iterator[None]:
-    """Raise ``Interrupted`` for a loss of the locks during the block, which must not send a commit."""
+    """Turn an ``Excluded`` or ``Unanswered`` that the body raises into ``Interrupted``, which means "safe to retry".
+
+    The body must not send a commit, since the transaction would then not be known to be aborted.
+    """
     try:
         yield
     except (LockLost, Interrupted):  # no retry brings a lost session back

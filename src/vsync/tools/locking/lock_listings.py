@@ -15,7 +15,7 @@ from vsync.tools.locking.locks import LocksMachine
 
 
 class SemaphoresListing:
-    """The claims by the name of the semaphore, and then in the order of their requests."""
+    """Lists the holders and waiters of a service's semaphores for ``vsync inspect``, by name and then by token."""
 
     def __init__(self, machine: SemaphoresMachine) -> None:
         self._machine = machine
@@ -34,7 +34,7 @@ class SemaphoresListing:
 
 
 class TransactionLocksListing:
-    """The locks and requests in one store, by key, with the holders first."""
+    """Lists the held and the requested locks of one store for ``vsync inspect``, by key, with the holders first."""
 
     def __init__(self, machine: LocksMachine, store: str) -> None:
         self._machine, self._store = machine, store
@@ -56,7 +56,7 @@ class TransactionLocksListing:
 
 
 class StoreListing:
-    """The committed values of a store. Listing them takes no locks."""
+    """Lists the committed values of one store for ``vsync inspect``. Listing them takes no locks."""
 
     def __init__(self, table: Replicated[Table]) -> None:
         self._table = table
@@ -74,5 +74,8 @@ def _state_of(claim: Claim) -> str:
 
 
 def _position(state: str, lock: Lock) -> Position:
-    """Inherited locks all have the same ``order``, so the rest tells them apart."""
+    """Return the key by which a lock is sorted in the listing, and by which a page of the listing is continued.
+
+    All inherited locks have the same ``order``, so the lock's other fields are included to make the key unique.
+    """
     return lock.key, state, lock.order, str((lock.process, lock.home, lock.path, lock.writes, lock.is_prefix))

@@ -1,7 +1,10 @@
-"""The locks and requests of nested transactions, by key and by transaction, and what is in the way of a request.
+"""Indexes the locks and lock requests of nested transactions, and finds what a request has to wait for.
 
-A transaction is a path: its number, and those of its subtransactions. With its descendants it is a *branch*, and the
-branch of an outermost one is a *family*. A scan locks a prefix, and so also the keys that do not exist yet.
+A transaction is identified by a *path*: the number of the outermost transaction, followed by those of the nested ones.
+A transaction together with its descendants is a *branch*, and the branch of an outermost transaction is a *family*. Two
+transactions with the same parent are *siblings*.
+
+A scan locks a prefix, and so also the keys that do not exist yet. Two locks *overlap* if they have a key in common.
 
 Spec: Transactions (InTheWay).
 Paper: Birman and Joseph 1987, section 3.11.
@@ -27,14 +30,25 @@ BranchId = tuple[Address, str, Path]
 FamilyId = BranchId
 K = TypeVar("K")
 INHERITED: Final = -1
-"""The ``order`` of a lock that a parent has from a child. Such locks of one key are equal, so it keeps one."""
+"""The ``order`` of a lock that a parent has inherited.
+
+Such locks on one key are then equal, so the parent has only one.
+"""
 
 
 class Lock(Struct, frozen=True, array_like=True, gc=False):
-    """A lock, or the request with this ``number`` for one. ``order`` is its position among all requests.
+    """A transaction's lock on a key or a prefix, or its waiting request for that lock.
 
-    ``home`` is the store in which its family has begun. A transaction that is retried after a deadlock has an ``age``:
-    the ``order`` of the request that was refused first.
+    Attributes:
+        process: The process that runs the transaction.
+        path: Identifies the transaction and its ancestors.
+        key: The key, or the prefix if ``is_prefix`` is set.
+        writes: Whether it is a write lock.
+        number: Identifies the request within its process.
+        store: The store of the key.
+        home: The store in which the outermost transaction has begun.
+        age: For a retry after a deadlock, the ``order`` of the first request that was refused. Otherwise 0.
+        order: The position of the request among all requests.
     """
 
     process: Address
@@ -50,21 +64,24 @@ class Lock(Struct, frozen=True, array_like=True, gc=False):
 
     @property
     def family(self) -> FamilyId:
-        """What it shares with the locks of all ancestors and descendants."""
+        """The id of the outermost transaction to which this lock belongs."""
         return self.process, self.home, self.path[:1]
 
     @property
     def branches(self) -> list[BranchId]:
-        """The branches that it is in, the outermost first."""
+        """The ids of this lock's transaction and of all its ancestors, the outermost first."""
         return [(self.process, self.home, self.path[: depth + 1]) for depth in range(len(self.path))]
 
     @property
     def inherited(self) -> Lock:
-        """The lock that its parent has once it commits."""
+        """The lock that the parent transaction inherits when this lock's transaction commits."""
         return replace(self, path=self.path[:-1], number=0, order=INHERITED)
 
     def descends_from(self, other: Lock) -> bool:
-        """Whether its transaction is that of the other lock, or a descendant.  Spec: Transactions!Within."""
+        """Return whether this lock's transaction is the transaction of ``other``, or is nested in it.
+
+        Spec: Transactions!Within.
+        """
         return self.path[: len(other.path)] == other.path and (self.process, self.home) == (other.process, other.home)
 
 
@@ -73,9 +90,10 @@ order_of: Final = attrgetter("order")
 
 
 class LockQueue:
-    """The locks of one key or prefix, and its requests, oldest first.
+    """The granted locks and the waiting requests of one key or prefix, oldest first.
 
-    The ``kin`` include each request whose family has another lock or request that overlaps it.
+    ``kin`` includes each waiting request whose outermost transaction has another lock or request that overlaps it. Only
+    such a request can be granted while an earlier one still has to wait.
     """
 
     __slots__ = (
@@ -94,8 +112,8 @@ class LockQueue:
     def __init__(self, key: str, is_prefix: bool) -> None:
         self.key, self.is_prefix = key, is_prefix
         self.held, self.held_writes = Locks(), Locks()
-        self.holders: dict[FamilyId, int] = {}  # how many locks each has
-        self.writers_below: dict[FamilyId, int] = {}  # how many write locks each has on keys with this prefix
+        self.holders: dict[FamilyId, int] = {}  # how many locks each family holds here
+        self.writers_below: dict[FamilyId, int] = {}  # each family's write locks on keys with this prefix
         self.waiting: list[Lock] = []
         self.waiting_writes: list[Lock] = []
         self.waiting_of: dict[FamilyId, dict[Lock, None]] = {}
@@ -120,28 +138,37 @@ class _Store:
 
 
 class LockTable:
-    """Indexes only: it grants and refuses nothing. A queue or a branch exists as long as it has a lock or a request."""
+    """The indexes of all locks and waiting requests, by key and by transaction.
+
+    It makes no decision to grant or refuse.
+
+    A ``LockQueue`` or a ``Branch`` exists only as long as it has a lock or a request.
+    """
 
     def __init__(self) -> None:
         self.branches: dict[BranchId, Branch] = {}
         self.families_of: dict[Address, dict[FamilyId, Branch]] = {}  # the branches of the outermost transactions
-        self.requests_in: dict[str, int] = {}  # how many wait in each store
+        self.requests_in: dict[str, int] = {}  # how many requests wait in each store
         self._stores: defaultdict[str, _Store] = defaultdict(_Store)
 
     def families(self) -> dict[FamilyId, Branch]:
-        """The branches of the outermost transactions, oldest first."""
+        """Return the locks and requests of each outermost transaction and its descendants, the oldest transaction
+        first.
+        """
         return {id: branch for id, branch in self.branches.items() if len(id[2]) == 1}
 
     def branch(self, lock: Lock) -> Branch:
-        """The branch of its own transaction."""
+        """Return the locks and requests of the transaction that ``lock`` belongs to, including those of its
+        descendants.
+        """
         return self.branches[lock.process, lock.home, lock.path]
 
     def is_waiting(self, lock: Lock) -> bool:
-        """Whether this is a request that waits."""
+        """Return whether ``lock`` is a request that is still waiting."""
         return (family := self.branches.get(lock.family)) is not None and lock in family.waiting
 
     def queue(self, lock: Lock) -> LockQueue:
-        """The queue of its key or prefix."""
+        """Return the queue of the key or prefix of ``lock``, and create it if there is none."""
         store = self._stores[lock.store]
         queues = store.prefixes if lock.is_prefix else store.keys
         if (queue := queues.get(lock.key)) is None:
@@ -154,7 +181,14 @@ class LockTable:
         return queue
 
     def overlapping(self, lock: Lock) -> list[LockQueue]:
-        """Its own queue, and then the others in which it can conflict.  Spec: Transactions!Overlap."""
+        """Return the queues in which ``lock`` can conflict with others, beginning with the queue of its own key or
+        prefix.
+
+        For a key, the others are the queues of its prefixes. For a prefix, they are the queues of the keys that have
+        it.
+
+        Spec: Transactions!Overlap.
+        """
         if lock.is_prefix:
             store = self._stores[lock.store]
             if store.sorted_keys is None:
@@ -163,10 +197,13 @@ class LockTable:
         return [self.queue(lock), *self._prefixes_of(lock.store, lock.key)]
 
     def in_the_way(self, lock: Lock, queue: LockQueue) -> Iterator[Lock]:
-        """What a request waits for in a queue, the nearest first.  Spec: Transactions!InTheWay, Conflict.
+        """Yield the earlier requests and the locks in ``queue`` that the request ``lock`` has to wait for, nearest
+        first.
 
-        This ends at a writer that waits for all the rest itself. So a queue has as many waits as requests, instead of
-        their square.
+        We stop at the first write request that itself waits for everything before it. So a queue of n requests adds
+        about n edges to the wait-for graph, instead of n squared.
+
+        Spec: Transactions!InTheWay, Conflict.
         """
         if (earlier := queue.waiting if lock.writes else queue.waiting_writes) and not self._passes(lock, queue):
             for index in reversed(range(bisect_left(earlier, lock.order, key=order_of))):
@@ -177,18 +214,24 @@ class LockTable:
         yield from (x for x in (queue.held if lock.writes else queue.held_writes) if not lock.descends_from(x))
 
     def kin_behind(self, lock: Lock) -> list[Lock]:
-        """If this is the first request for a key and has to wait, the later ones that may be free nevertheless."""
+        """Return the later requests for the same key that may be grantable although the request ``lock`` has to wait.
+
+        Those are requests whose outermost transaction has another lock or request on that key. The result is empty
+        unless ``lock`` is the first request in the queue of a key.
+        """
         queue = self.queue(lock)
         if lock.is_prefix or lock != queue.waiting[0]:
             return []
         if (writer := next(reversed(queue.held_writes), None)) and not self.branch(writer).waiting:
-            return []  # only that branch could get past the writer
+            return []  # only the writer's own descendants could be granted, and none of them waits
         return [each for each in queue.kin if each != lock]
 
     def follows_sibling(self, lock: Lock) -> bool:
-        """Whether the newest request is all that its branch has, and comes right after an equal one of a sibling.
+        """Return whether ``lock``, the newest request, only repeats the request of a sibling transaction just before
+        it.
 
-        Nobody waits for its branch then, and its ancestors wait for nothing new, so it completes no deadlock.
+        That requires that its transaction has no other lock or request. Nobody waits for that transaction then, and its
+        ancestors wait for nothing new. So the request cannot complete a deadlock, and needs no search.
         """
         own, *others = self.overlapping(lock)
         branch = self.branch(lock)
@@ -197,14 +240,17 @@ class LockTable:
         return own.waiting[-2].inherited == lock.inherited
 
     def goes_to_sibling(self, lock: Lock) -> bool:
-        """Whether a sibling gets this write lock as soon as its holder aborts."""
+        """Return whether ``lock`` is a write lock that a sibling transaction gets as soon as its holder aborts."""
         if not lock.writes or len(lock.path) < 2:
             return False
         own, *others = self.overlapping(lock)
         return not others and any(x.path != lock.path and x.inherited == lock.inherited for x in own.waiting[:1])
 
     def passing_by(self, lock: Lock) -> list[Lock]:
-        """The requests that may pass others only because their family holds this lock."""
+        """Return the waiting requests that may skip ahead of others only because their family holds ``lock``.
+
+        A family is an outermost transaction with all its descendants.
+        """
         id = lock.family
         if not (waiting := self.branches[id].waiting):
             return []
@@ -216,7 +262,7 @@ class LockTable:
     # -- Changes --------------------------------------------------------------------------------
 
     def enqueue(self, lock: Lock) -> None:
-        """Add a request, which is younger than the others of its store."""
+        """Add a waiting request to the indexes. It must be newer than all other requests of its store."""
         id, queues = lock.family, self.overlapping(lock)
         own = queues[0]
         for queue in queues:
@@ -233,7 +279,7 @@ class LockTable:
             branch.waiting[lock] = None
 
     def dequeue(self, lock: Lock) -> None:
-        """Remove a request."""
+        """Remove a waiting request from the indexes."""
         id, queue = lock.family, self.queue(lock)
         for requests in (queue.waiting, queue.waiting_writes) if lock.writes else (queue.waiting,):
             del requests[bisect_left(requests, lock.order, key=order_of)]
@@ -247,7 +293,7 @@ class LockTable:
         self._prune(lock, queue)
 
     def hold(self, lock: Lock) -> None:
-        """Add a lock, unless it is there."""
+        """Add a granted lock to the indexes, unless they already have it."""
         if lock not in (queue := self.queue(lock)).held:
             queue.held[lock] = None
             if lock.writes:
@@ -257,7 +303,7 @@ class LockTable:
                 branch.held[lock] = None
 
     def release(self, lock: Lock) -> None:
-        """Remove a lock."""
+        """Remove a granted lock from the indexes."""
         del (queue := self.queue(lock)).held[lock]
         queue.held_writes.pop(lock, None)
         self._count_holder(lock, queue, -1)
@@ -268,7 +314,13 @@ class LockTable:
     # -- Helpers --------------------------------------------------------------------------------
 
     def _passes(self, lock: Lock, queue: LockQueue) -> bool:
-        """Whether those in this queue may be waiting for the family of the request.  Spec: Transactions!Passes."""
+        """Return whether the request ``lock`` may skip the earlier requests in ``queue``.
+
+        It may if its outermost transaction, or a descendant of that, holds a lock that those requests may be waiting
+        for.
+
+        Spec: Transactions!Passes.
+        """
         if (id := lock.family) in queue.holders or id in queue.writers_below:
             return True
         return not queue.is_prefix and any(id in each.holders for each in self._prefixes_of(lock.store, queue.key))

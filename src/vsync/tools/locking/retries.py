@@ -1,8 +1,9 @@
-"""What a transaction that has deadlocked passes on to the next attempt.
+"""Passes the priority of a transaction that was aborted by a deadlock on to its next attempt.
 
-The next transaction of the same task is the retry. An attempt may also have a task of its own, as under
-``asyncio.wait_for``. So a task that ends leaves its retry to the next task that runs the same function. If that is in
-fact a first attempt, it only gets a priority and some write locks that it did not need.
+The application retries a transaction by itself, so we have to recognise the retry. Normally it is the next transaction
+of the same task. But each attempt may have a task of its own, as under ``asyncio.wait_for``. So if the task ends, the
+next task that runs the same function counts as the retry. If that task is in fact a first attempt, no harm is done: it
+only gets a priority and some write locks that it did not need.
 
 Spec: Transactions (KeepsOldest).
 """
@@ -20,26 +21,30 @@ LEFT_MAX: Final = 1000
 
 
 class Retry(NamedTuple):
-    """The ``age`` of a transaction, and the stores and keys that its attempts have read and then tried to write."""
+    """What the next attempt of a transaction inherits from the attempts that deadlocks have aborted.
+
+    ``age`` is its priority in a later deadlock, or 0 for a first attempt. ``upgrades`` has the keys, each with its
+    store, that earlier attempts have read and then tried to write. The retry locks those for writing at once.
+    """
 
     age: int = 0
     upgrades: frozenset[tuple[str, str]] = frozenset()
 
 
 class Retries:
-    """The retries that are due in one store, for one session."""
+    """Remembers the transactions of one store that deadlocks have aborted, until their next attempts begin."""
 
     def __init__(self) -> None:
         self._of_task: dict[Task, Retry] = {}
-        self._of_function: dict[object, list[Retry]] = {}  # heaps
+        self._of_function: dict[object, list[Retry]] = {}  # for tasks that have ended: a heap for each function
 
     def leave(self, task: Task, retry: Retry) -> None:
-        """Keep a retry for the next transaction of this task."""
+        """Save ``retry`` for the next transaction that ``task`` begins."""
         self._of_task[task] = retry
         task.add_done_callback(self._pass_on)
 
     def take(self, task: Task) -> Retry:
-        """Return the retry that a new transaction of this task is; an empty one if it is a first attempt."""
+        """Remove and return what a new transaction of ``task`` inherits. A first attempt gets an empty ``Retry``."""
         if task in self._of_task:
             task.remove_done_callback(self._pass_on)
             return self._of_task.pop(task)

@@ -9,7 +9,10 @@ H = TypeVar("H", bound=Hashable)
 
 
 def behind(waits_for: Callable[[H], Iterable[H]], one: H) -> set[H]:
-    """All for whom one waits, directly or through others.  Spec: Semaphores!Behind."""
+    """Return all nodes of a wait-for graph that ``one`` waits for, directly or through other nodes.
+
+    Spec: Semaphores!Behind.
+    """
     found, new = set[H](), {one}
     while new := {other for each in new for other in waits_for(each)} - found:
         found |= new
@@ -19,9 +22,10 @@ def behind(waits_for: Callable[[H], Iterable[H]], one: H) -> set[H]:
 def is_behind(
     waits_for: Callable[[H], Iterable[H]], awaited_by: Callable[[H], Iterable[H]], one: H, others: Iterable[H]
 ) -> bool:
-    """Whether one waits for any of the others, directly or through further ones.
+    """Return whether ``one`` waits for any of ``others``, directly or through other nodes of the wait-for graph.
 
-    This searches from both ends by turns, so it takes as many steps as the shorter of the two searches.
+    ``waits_for`` gives the edges that leave a node, and ``awaited_by`` the edges that reach it. We search from both
+    ends by turns, so this takes only as many steps as the shorter of the two searches.
     """
     targets = dict.fromkeys(others)
     steps = zip(_reached(waits_for, [one]), _reached(awaited_by, targets), strict=False)
@@ -29,7 +33,7 @@ def is_behind(
 
 
 def _reached(edges: Callable[[H], Iterable[H]], starts: Iterable[H]) -> Iterator[H]:
-    """Yield the end of each edge that can be reached, one edge at a time."""
+    """Search a graph breadth first from ``starts``, and yield the target of each edge that the search follows."""
     new = list(starts)
     seen = set(new)
     for each in new:
