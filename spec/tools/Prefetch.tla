@@ -25,8 +25,8 @@ VARIABLES
     state,         \* the updates that the members have applied
     kept,          \* what each member keeps for the joiner
     phase,         \* the joiner: "out", "fetching", "joining" or "member"
-    ticket,        \* the number of its last attempt
-    pieces,        \* the pieces of that attempt that are on their way to it
+    ticket,        \* the number of the last attempt of its process
+    pieces,        \* the pieces of its own attempt that are on their way to it
     copy,          \* what it has fetched, and under which ticket
     replica        \* its state as a member
 
@@ -38,7 +38,7 @@ Piece(data, last) == [data |-> data, last |-> last]
 
 PrefetchTypeOK ==
     /\ phase \in {"out", "fetching", "joining", "member"}
-    /\ copy.ticket \in {0, ticket}
+    /\ copy.ticket \in 0..ticket
     /\ \A m \in Member : kept[m].ticket \in 0..ticket
 
 (****************************************************************************)
@@ -46,7 +46,7 @@ PrefetchTypeOK ==
 (****************************************************************************)
 KeepsChanges(m) == kept[m] # Nothing
 IsSending(m)    == kept[m] # Nothing /\ ~ kept[m].complete
-IsAwaited(m)    == phase = "fetching" /\ kept[m].ticket = ticket
+IsAwaited(m)    == phase = "fetching" /\ kept[m].ticket = copy.ticket
 CopyAfterGiveUp == NoCopy
 Fits(m)         == copy.ticket = kept[m].ticket
 AfterJoin(m)    == Nothing
@@ -74,6 +74,14 @@ Begin(m) ==
     /\ pieces' = <<Piece(state, FALSE)>>
     /\ copy' = [NoCopy EXCEPT !.ticket = ticket + 1]
     /\ UNCHANGED <<state, replica>>
+
+(* Another task of the joiner's process, which tries to join the same       *)
+(* service, asks member m for a snapshot. A member knows a joiner only by   *)
+(* its address, so that attempt takes the place of what it has kept.        *)
+Displace(m) ==
+    /\ ticket' = ticket + 1
+    /\ kept' = [kept EXCEPT ![m] = [Nothing EXCEPT !.ticket = ticket + 1]]
+    /\ UNCHANGED <<state, phase, pieces, copy, replica>>
 
 (* The joiner fetches nothing. The member that it asks has just left, or    *)
 (* has no large item.                                                       *)
@@ -150,7 +158,8 @@ JoinsProp == phase = "joining" ~> phase # "joining"
 (****************************************************************************)
 PrefetchNext ==
     \/ Update(Len(state) + 1) \/ Skip \/ Receive \/ GiveUp \/ Leave
-    \/ \E m \in Member : Begin(m) \/ Forget(m) \/ Join(m) \/ Reject(m) \/ \E last \in BOOLEAN : Send(m, last)
+    \/ \E m \in Member : Begin(m) \/ Displace(m) \/ Forget(m) \/ Join(m) \/ Reject(m)
+    \/ \E m \in Member, last \in BOOLEAN : Send(m, last)
 
 PrefetchSpec == PrefetchInit /\ [][PrefetchNext]_vars
 

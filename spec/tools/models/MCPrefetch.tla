@@ -9,7 +9,7 @@ CONSTANTS UpdatesMax, TicketsMax, Window
 
 Next ==
     \/ Len(state) < UpdatesMax /\ Update(Len(state) + 1)
-    \/ \E m \in Member : \/ ticket < TicketsMax /\ Begin(m)
+    \/ \E m \in Member : \/ ticket < TicketsMax /\ (Begin(m) \/ Displace(m))
                          \/ Len(pieces) < Window /\ \E last \in BOOLEAN : Send(m, last)
                          \/ Forget(m) \/ Join(m) \/ Reject(m)
     \/ Skip \/ Receive \/ GiveUp \/ Leave
@@ -18,7 +18,7 @@ Next ==
 (* to give up only if its member has forgotten it: otherwise, giving up     *)
 (* would hide that no fetch can succeed.                                    *)
 Spec     == PrefetchInit /\ [][Next]_vars
-LiveSpec == /\ Spec /\ WF_vars(Receive) /\ WF_vars((\A m \in Member : kept[m].ticket # ticket) /\ GiveUp)
+LiveSpec == /\ Spec /\ WF_vars(Receive) /\ WF_vars((\A m \in Member : kept[m].ticket # copy.ticket) /\ GiveUp)
             /\ \A m \in Member : SF_vars(Len(pieces) < Window /\ Send(m, TRUE)) /\ WF_vars(Join(m))
 
 SometimesOnlyTheTailInv ==
