@@ -23,6 +23,7 @@ class OnNodes(SpecificationMachine):
     nodes = 3
     delay_seconds = (0.0002, 0.001)
     directories = True
+    daemons = False
     node_settings: ClassVar[dict] = {}
 
     def __init__(self):
@@ -41,8 +42,9 @@ class OnNodes(SpecificationMachine):
 
     @initialize(seed=st.integers(0, 999))
     def start_nodes(self, seed):
+        settings = {**self.node_settings}
         self.simulation = Simulation(
-            self.main, self.nodes, seed, self.delay_seconds, self.directories, False, {**self.node_settings}, True
+            self.main, self.nodes, seed, self.delay_seconds, self.directories, self.daemons, settings, True
         )
         self.cluster = self.simulation.cluster
         self.do(lambda cluster: cluster.start(*cluster.numbers))

@@ -1,38 +1,44 @@
-"""The nodes 1 and 2 are members, and node 3 joins and leaves. Prefetch.tla checks the steps of both ends.
+"""A node fetches two large items and joins, again and again, and Prefetch.tla checks the steps of both ends.
 
-The joiner waits for the test before each record and before its join, so updates and faults come at any point.
-The module lets either end give up at any time. So the test also asserts that there is a cause when one does.
+In about half of the runs, the service has a log. The joiner then also stages what it fetches, and its first write
+must leave exactly the state of the group on its disk. Updates arrive between the steps of the joiner, and also while it
+fetches, loads the rest and writes its log.
+
+This file has the moves of the test. `prefetching_nodes.py` has the application, and tells the module what it does.
 """
 
 import asyncio
-from collections import deque
 from functools import partial
-from pathlib import Path
 from random import Random
 
 import pytest
+from hypothesis import note
 from hypothesis import strategies as st
-from hypothesis.stateful import rule
+from hypothesis.stateful import initialize, rule
 
-from models.specified.on_nodes import OnNodes
+from models.specified.prefetching_nodes import (
+    ANSWER_SECONDS,
+    IDLE_SECONDS,
+    ITEMS,
+    JOINER,
+    MEMBERS,
+    ROUNDS_MAX,
+    Attempt,
+    Numbers,
+    PrefetchingNodes,
+    numbers_in,
+)
 from models.specified.searches import find, search
 from vsync import tools
 from vsync.node.client.state import paced
-from vsync.node.values.bodies import decoder_of, encoded
-from vsync.tla import Specification
+from vsync.node.durability import sickness
+from vsync.node.values.bodies import encoded
+from vsync.tools.durability.retained import items_of
 from vsync.tools.members import prefetch
 from vsync.tools.members.prefetch import Prefetch
-from vsync.tools.members.replica import REST
+from vsync.tools.members.replica import REST, Replica
 
 pytestmark = pytest.mark.java
-
-MEMBERS = (1, 2)
-JOINER = 3
-ANSWER_SECONDS = 1
-IDLE_SECONDS = 3
-ROUNDS_MAX = 3
-NOTHING = {"ticket": 0, "tail": [], "complete": False}
-NO_COPY = {"ticket": 0, "data": []}
 
 
 @pytest.fixture(autouse=True)
@@ -44,303 +50,213 @@ def _small_limits(monkeypatch):
     monkeypatch.setattr(prefetch, "ANSWER_SECONDS", ANSWER_SECONDS)
     monkeypatch.setattr(prefetch, "ROUNDS_MAX", ROUNDS_MAX)
     monkeypatch.setattr(prefetch, "IDLE_SECONDS", IDLE_SECONDS)
+    monkeypatch.setattr(sickness, "STRIKES_FOR_PROBATION", 1000)  # the joiner comes and goes, but it is not sick
 
 
-class Numbers(list):
-    """The numbers of the updates. Each fifth raises after it has changed the data, and those in `refused` before."""
-
-    def __init__(self, refused=()):
-        self.refused = refused
-
-    def update(self, change: tuple[int, str]):
-        if change[0] in self.refused:
-            raise MemoryError
-        self.append(change[0])
-        if change[0] % 5 == 0:
-            raise tools.Refused("this happens at all replicas")
-
-    def checkpoint(self):
-        return tools.Snapshot([b"0" * 500, *(b"%d" % number for number in self)])  # so it is never small
-
-    def restore(self, chunks):
-        self.extend(map(int, chunks[1:]))
-
-
-def numbers_in(changes):
-    return [decoder_of(tuple[int, str])(change[1:])[0] for change in changes]
-
-
-class DrivenPrefetch(OnNodes):
-    specification = Specification(Path(__file__).with_name("WatchedPrefetch.tla"))
+class DrivenPrefetch(PrefetchingNodes):
     untested = ("Skip",)  # it is checked, but needs a member to leave just as it is asked
-    directories = False
 
     def __init__(self):
         super().__init__()
-        self.services, self.items, self.twins = {}, {}, {}  # by node. The twin is a second item with the same updates.
-        self.refused = set()  # the updates that raise at the joiner's copy only
-        self.joiner = self.task = self.copy = None  # its address, the task of its membership, and its newest data
-        self.gate = self.waits_for = None  # the future for which the joiner waits, and before what
-        self.phase = "out"
-        self.source = None  # the member that it asks
-        self.tickets = [0]
-        self.lengths = deque()  # for each piece in flight, the length of the copy that has it
-        self.told = {}  # by member: the ticket, the list of the tail, and whether it has sent the last piece
-        self.asked_at = {}  # by member: when the joiner has last asked it
-        self.rounds = []  # the number of changes in each piece after the snapshot
-        self.donor = None  # the member that has just saved for the joiner
-        self.built_at = {}  # by member: when it has begun to join
-        self.stopped = {}  # by member: when it has last had a reason to stay, and the ticket for which it does
-        self.failing = None  # the member that hangs or has crashed
+        self.sent = 0  # the number of the last update
 
-    # -- The application
-
-    async def main(self, node):
-        if node.number == JOINER:
-            self.joiner = await node.ready()
-            await asyncio.Event().wait()
-        while True:
-            service = self.build(node, Numbers)
-            self.built_at[node.number] = self.now
-            self.stopped.pop(node.number, None)
-            service._member.entries.observe(prefetch.PREFETCH, partial(self.asked, node.number))
-            ends = service._member.states.prefetch
-            ends.rest_for = partial(self.donates, node.number, ends.rest_for)
-            await service.serve()
-
-    def build(self, node, new):
-        service = self.services[node.number] = tools.Service(node, "s")
-        self.items[node.number] = tools.Replicated(service, "numbers", new)
-        self.twins[node.number] = tools.Replicated(service, "twin", Numbers)
-        tools.Counter(service, "small")
-        return service
-
-    async def be_a_member(self):
-        def new():
-            self.copy = Numbers(self.refused)
-            return self.copy
-
-        service = self.build(self.cluster.nodes[JOINER], new)
-        service._member.states.prefetch.on_record = lambda records: self.wait_before("record")
-        service._member.hooks.before_joining.append(partial(self.wait_before, "join"))
-        await service.serve()
-
-    async def wait_before(self, what):
-        self.gate, self.waits_for = asyncio.Event(), what
-        await self.gate.wait()
-
-    # -- What the nodes show
-
-    def set_up(self):
-        self.wait_until(self.are_serving)
-
-    def are_serving(self):
-        return all(m in self.services and self.services[m].is_open and m not in self.stopped for m in MEMBERS)
-
-    def is_member(self):
-        return bool(self.task) and self.services[JOINER].is_open
-
-    def kept(self, m):
-        known = self.services[m]._member.states.prefetch._joiners.get(self.joiner)
-        tail = self.items[m]._replica.tails.get(self.joiner)
-        assert len(self.items[m]._replica.tails) <= 1
-        assert (known is None) == (tail is None)
-        assert (known is None) == (self.joiner not in self.twins[m]._replica.tails)
-        return known and (known.ticket, tail, known.is_complete)
-
-    def variables(self):
-        kept = dict.fromkeys(MEMBERS, NOTHING)
-        for m in filter(self.kept, MEMBERS):
-            ticket, tail, is_complete = self.kept(m)
-            kept[m] = {"ticket": self.tickets.index(ticket), "tail": numbers_in(tail), "complete": is_complete}
-        copy = self.items[JOINER]._replica.copy if self.waits_for == "join" else None
-        return {
-            "state": self.items[self.oldest()].data,
-            "kept": kept,
-            "phase": "member"
-            if self.is_member()
-            else {"record": "fetching", "join": "joining"}.get(self.waits_for, "out"),
-            "Fetched": {"ticket": self.tickets.index(copy.ticket), "data": copy.data} if copy else NO_COPY,
-            "replica": self.items[JOINER].data if self.is_member() else [],
-        }
-
-    def oldest(self):
-        return min((m for m in MEMBERS if self.services[m].is_open), key=lambda m: self.services[m].rank)
-
-    def asked(self, m, request):
-        self.observe_until_failure()  # one turn may have several requests
-        if request.sender == self.joiner and request.body.member == self.services[m].me:
-            self.asked_at[m] = self.now
-
-    def donates(self, m, rest_for, joiner, replica):
-        rest = rest_for(joiner, replica)
-        if joiner == self.joiner and replica is self.items[m]._replica:
-            self.step("Transfers", donor=m, only_tail=rest is not None)
-            is_refused = rest and self.items[JOINER]._replica.copy and self.refused & {*numbers_in(self.kept(m)[1])}
-            self.step("Reject" if is_refused else "Join", donor=m)
-            self.told.pop(m, None)
-            self.donor = m
-        return rest
-
-    def observe(self):
-        for m in MEMBERS:
-            self.observe_member(m)
-        if self.phase == "fetching":
-            self.observe_joiner()
-
-    def observe_member(self, m):
-        before, now = self.told.pop(m, None), self.kept(m)
-        if self.donor == m:
-            assert not now, "the donor keeps the tail after it has sent it"
-            self.donor = None
-        if now:
-            self.told[m] = now
-            self.observe_sending(m, before, *now)
-        elif before:
-            assert self.may_forget(m, *before), "it forgets the joiner without a cause"
-            self.step("Forget", m=m)
-        if m in self.stopped and self.services[m].is_open:
-            since, ticket = self.stopped[m]
-            self.stopped[m] = self.now if now else since, ticket
-            assert self.now < since + 0.5, "it stays although nobody fetches from it"
-
-    def observe_sending(self, m, before, ticket, tail, is_complete):
-        assert self.failing or not self.may_forget(m, ticket, tail, is_complete, 0.5), "it keeps the tail for too long"
-        if ticket not in self.tickets:
-            self.tickets.append(ticket)
-            self.step("Begin", m=m)
-            self.phase, self.source, self.rounds = "fetching", m, []
-            self.lengths = deque([len(self.items[m].data)])
-        elif tail is not before[1]:
-            self.step("Send", m=m, last=False)
-            self.lengths.append(len(self.items[m].data))
-            self.rounds.append(len(before[1]))
-            assert len(self.rounds) <= ROUNDS_MAX
-        elif is_complete and not before[2]:
-            self.step("Send", m=m, last=True)
-            assert self.rounds[-1] < 2 or len(self.rounds) == ROUNDS_MAX, "it leaves too many changes for the join"
-
-    def may_forget(self, m, ticket, tail, is_complete, since_seconds=-0.001):
-        """Whether the joiner has been silent for long, or keeps another one waiting, or the member may have gone."""
-        silence = self.now - self.asked_at[m] - since_seconds
-        other = sum(MEMBERS) - m
-        is_wanted = not self.services[other].is_open and self.now - self.built_at[other] > since_seconds
-        gives_way = is_wanted and other not in self.stopped and not is_complete and silence > ANSWER_SECONDS
-        has_left = not self.services[m].is_open and (m == self.failing or self.stopped[m][1] != ticket)
-        return silence > IDLE_SECONDS or gives_way or has_left
-
-    def observe_joiner(self):
-        while self.lengths and len(self.copy) >= self.lengths[0]:
-            self.lengths.popleft()
-            self.step("Receive")
-        if self.waits_for == "join":
-            self.phase = "joining"
-            if self.items[JOINER]._replica.copy:
-                self.step("Receive")
-            else:
-                has_diverged = len(self.copy) + 1 in self.refused
-                assert has_diverged or self.failing or self.source not in self.told, "it gives up without a cause"
-                self.step("GiveUp")
-
-    # -- The moves
-
-    def let_the_joiner_run(self):
-        """Until it waits again, or is a member; and then until its last requests are answered."""
-        self.wait_until(lambda: self.waits_for or self.is_member())
-        self.wait(0.01)
-
-    def open_the_gate(self):
-        self.waits_for = None
-        self.do(lambda cluster: self.gate.set())
+    @initialize(seed=st.integers(0, 999), has_log=st.booleans())
+    def start_nodes(self, seed, has_log):
+        self.directories = has_log
+        super().start_nodes(seed)
 
     @rule(seed=st.integers(0, 999))
     def move(self, seed):
         chance = Random(f"{seed} {self.now}")  # few runs must have many different moves
-        m = chance.choice(MEMBERS)
-        moves = {
-            partial(self.update, chance.choice([1, 2, 3]), is_refused=chance.random() < 0.2): 14
-            if self.waits_for
-            else 3,
-            partial(self.proceed, chance.choice([1, 2, 3, 4])): 18,
-            partial(self.wait, chance.choice([ANSWER_SECONDS + 0.7, IDLE_SECONDS - 0.5])): 2,
-        }
-        if self.task:
-            moves[self.leave] = 1
-        if self.waits_for and self.are_serving():
-            moves |= {
-                partial(self.stop, m, chance.choice([0.05, ANSWER_SECONDS + 0.7])): 4,
-                partial(self.crash, m): 0.5,
-                self.hang: 0.7,
-            }
+        moves = self.possible_moves(chance)
         [move] = chance.choices(list(moves), list(moves.values()))
+        note(f"The move is {move.func.__name__}{move.args}.")
         move()
         self.wait(0.01)
+
+    def possible_moves(self, chance):
+        """Return the moves with their weights."""
+        m = chance.choice(MEMBERS)
+        is_refused = chance.random() < (0.5 if self.waits_for == "join" else 0.15)
+        moves = {
+            partial(self.update, chance.choice([1, 2, 3]), is_refused): 14 if self.waits_for else 3,
+            partial(self.proceed, chance.choice([1, 2, 3, 4]), chance.random() < 0.4): 22,
+            partial(self.wait, chance.choice([ANSWER_SECONDS + 0.7, IDLE_SECONDS - 0.5])): 2,
+        }
+        if self.attempt:
+            moves[partial(self.leave)] = 1
+        if self.waits_for and self.are_serving():
+            moves[partial(self.compete)] = 3
+            moves[partial(self.crash, m)] = 0.5
+            moves[partial(self.crowd)] = 2.5 if self.waits_for == "join" else 0.7
+        if self.waits_for and self.are_serving() and not self.has_log:
+            moves[partial(self.stop, m, chance.choice([0.05, ANSWER_SECONDS + 0.7]))] = 3
+            moves[partial(self.stop, self.oldest(), ANSWER_SECONDS + 0.7)] = 3
+            moves[partial(self.hang)] = 1.5
+        return moves
+
+    # -- Updates --------------------------------------------------------------------------------
 
     def update(self, count, is_refused):
         """The last of them may raise at the copy only, as for lack of memory."""
         for _ in range(count):
-            m = self.oldest()
-            number = len(self.items[m].data) + 1
-            self.step("Update", u=number)
-            self.do(partial(self.update_both, m, number))
-        if is_refused and number % 5:
-            self.refused.add(number)
+            self.finish(self.do(self.send_update))
+        if is_refused and self.sent % 5:
+            self.refused.add(self.sent)
 
-    async def update_both(self, m, number, cluster):
-        tasks = [cluster.run_at(m, each[m].update((number, "x" * 250))) for each in (self.items, self.twins)]
-        await asyncio.wait(tasks)
-        assert all(isinstance(task.exception(), tools.EntryFailed | None) for task in tasks)
-        await asyncio.sleep(0.003)
+    def send_update(self, cluster):
+        """Begin the next update of each item, and return the tasks."""
+        self.sent += 1
+        m = self.oldest()
+        return [cluster.run_at(m, self.items[m, name].update((self.sent, "x" * 250))) for name in ITEMS]
 
-    def proceed(self, records):
+    def finish(self, updates):
+        self.wait_until(lambda: all(task.done() for task in updates))
+        assert all(isinstance(task.exception(), tools.EntryFailed | None) for task in updates)
+
+    # -- The joiner -----------------------------------------------------------------------------
+
+    def proceed(self, records, is_under_load):
         """The joiner begins, or takes so many records, or joins, or leaves."""
         if self.is_member():
-            assert self.twins[JOINER].data == self.twins[self.oldest()].data
             self.leave()
-        if not self.task:
-            may_leave = bool(self.stopped)
-            self.task = self.do(lambda cluster: cluster.run_at(JOINER, self.be_a_member()))
-            self.let_the_joiner_run()
-            if self.phase == "out":
-                assert may_leave, "it fetches nothing without a cause"
-                self.phase = "joining"
-                self.step("Skip")
-            return
-        if self.waits_for == "join":
-            self.open_the_gate()
-            self.let_the_joiner_run()
-        while self.waits_for == "record" and (records := records - 1) >= 0:
-            self.open_the_gate()
-            self.let_the_joiner_run()
+        if not self.attempt:
+            self.begin()
+        elif self.waits_for == "join":
+            self.join(updates=4 if is_under_load else 0)
+        else:
+            self.fetch(records, updates=1 if is_under_load else 0)
+
+    def begin(self):
+        may_skip = bool(self.stopped)
+        self.attempt = self.start_attempt(lambda node: self.build(node, self.new_copy))
+        if self.phase == "out":
+            assert may_skip, "it fetches nothing without a cause"
+            self.phase = "joining"
+            self.step("Skip")
+
+    def start_attempt(self, build):
+        attempt = self.do(lambda cluster: Attempt(build(cluster.nodes[JOINER])))
+        attempt.task = self.do(lambda cluster: cluster.run_at(JOINER, attempt.service.serve()))
+        self.let_run(attempt)
+        return attempt
+
+    def let_run(self, attempt):
+        """Until it waits again, or is a member; and then until its last requests are answered."""
+        self.wait_until(lambda: attempt.waits_for or attempt.service.is_open or attempt.task.done())
+        assert not attempt.task.done(), attempt.task
+        self.wait(0.01)
+
+    def open_the_gate(self, attempt):
+        attempt.waits_for = None
+        self.do(lambda cluster: attempt.gate.set())
+
+    def step_under_load(self, updates):
+        """Let the joiner take its next step, while so many updates are sent at short intervals."""
+
+        async def send_updates(cluster):
+            tasks = []
+            for _ in range(updates):
+                tasks += self.send_update(cluster)
+                await asyncio.sleep(cluster.chance.choice([0.001, 0.003, 0.006]))
+            return tasks
+
+        self.open_the_gate(self.attempt)
+        tasks = self.do(send_updates)
+        self.let_run(self.attempt)
+        self.finish(tasks)
+
+    def fetch(self, records, updates):
+        for number in range(records):
+            if self.waits_for == "record":
+                self.step_under_load(0 if number else updates)
+
+    def join(self, updates):
+        self.step_under_load(updates)
+        for name in ITEMS:
+            is_equal = self.items[JOINER, name].data == self.items[self.oldest(), name].data
+            assert is_equal, f"the joiner has another version of {name!r} than the members"
+        if self.has_log:
+            self.check_the_log()
+
+    def check_the_log(self):
+        """The first write has all updates once. What the joiner has prefetched, it does not save again."""
+        self.update(1, is_refused=False)  # this returns only when the joiner has written
+        logged = {name: (chunks, changes) for name, chunks, changes in items_of(self.log_on_disk(JOINER, "s"))}
+        for name in ITEMS:
+            (_, *chunks), changes = logged[name]  # the first chunk says that the others are a checkpoint
+            version = Numbers()
+            version.restore(chunks)
+            self.step("HasLogged", version=version + numbers_in(changes))
+        if self.has_adopted:
+            assert self.replica_at(JOINER).data.checkpoints == 0
 
     def leave(self):
-        self.phase, self.waits_for = "out", None
+        attempt = self.attempt
+        self.attempt = None
+        self.phase = "out"
         self.step("Leave")
-        self.do(lambda cluster: self.task.cancel())
-        self.wait_until(self.task.done)
-        self.task = None
+        self.cancel(attempt)
+
+    def cancel(self, attempt):
+        self.do(lambda cluster: attempt.task.cancel())
+        self.wait_until(attempt.task.done)
+
+    def compete(self):
+        """A second task of the joiner's process fetches just as far, and is cancelled. Then the joiner continues.
+
+        So the member expects the very piece that the joiner asks for next, or has a complete tail. Only the ticket
+        shows that these belong to another snapshot.
+        """
+
+        def build(node):
+            service = tools.Service(node, "s", in_memory=True)  # it never joins, so it needs no log
+            for name in ITEMS[:2]:
+                tools.Replicated(service, name, Numbers)
+            return service
+
+        self.has_rival = True
+        rival = self.start_attempt(build)
+        while rival.waits_for == "record" and (self.waits_for == "join" or rival.records < self.attempt.records):
+            self.open_the_gate(rival)
+            self.let_run(rival)
+        self.cancel(rival)
+        self.has_rival = False
+        self.proceed(records=4, is_under_load=False)
+
+    # -- Faults of the members ------------------------------------------------------------------
 
     def stop(self, m, seconds):
         """It stays while the joiner fetches from it. When it has left, it joins again, and so is a second joiner."""
-        self.stopped[m] = self.now, self.told.get(m, [None])[0]
+        self.stopped[m] = self.now, self.seen[m].ticket if m in self.seen else None
         self.do(lambda cluster: self.services[m].stop())
         self.wait(seconds)
+        if m in self.stopped and self.services[m].is_open and seconds > 0.5:
+            self.step("StaysForJoiner", m=m)
 
     def crash(self, m):
-        self.failing, crashed = m, self.services[m]
+        self.failing = m
+        crashed = self.services[m]
         self.do(lambda cluster: cluster.crash(m))
         self.wait(0.01)
         self.do(lambda cluster: cluster.start(m))
         self.wait_until(lambda: self.services[m] is not crashed and self.services[m].is_open)
         self.failing = None
 
+    def crowd(self):
+        """The younger member crashes, and so comes as a second joiner. It waits until the first has given way."""
+        oldest = self.oldest()
+        self.crash(sum(MEMBERS) - oldest)
+        assert not self.kept(oldest), "the second joiner has not waited for its turn"
+
     def hang(self):
         """The member that is asked stands still. The joiner does not wait for it for long, and it is not excluded."""
         m = self.failing = self.oldest()
-        service, end = self.services[m], self.now + 2 * ANSWER_SECONDS
+        service = self.services[m]
+        end = self.now + 2 * ANSWER_SECONDS
         self.do(lambda cluster: cluster.pause(m))
         while self.waits_for == "record":
-            self.open_the_gate()
+            self.open_the_gate(self.attempt)
             self.wait_until(lambda: self.waits_for, end - self.now)
         self.wait(end - self.now)
         self.do(lambda cluster: cluster.resume(m))
@@ -350,7 +266,7 @@ class DrivenPrefetch(OnNodes):
 
 
 def test_the_nodes_follow_their_module():
-    search(DrivenPrefetch, gate=8, long=64, steps=55)
+    search(DrivenPrefetch, gate=10, long=64, steps=55)
 
 
 @pytest.mark.long
@@ -361,4 +277,14 @@ def test_a_donor_that_sends_only_the_ticket_of_its_tail_is_found(monkeypatch):
 
     original = Prefetch.rest_for
     monkeypatch.setattr(Prefetch, "rest_for", rest_for)
-    assert "The variable replica differs" in find(DrivenPrefetch)
+    assert "has another version" in find(DrivenPrefetch)
+
+
+@pytest.mark.long
+def test_a_joiner_that_does_not_check_the_ticket_is_found(monkeypatch):
+    async def adopt(self, copy, chunks):
+        await original(self, copy, [encoded(copy.ticket), *chunks[1:]] if copy else chunks)
+
+    original = Replica._adopt
+    monkeypatch.setattr(Replica, "_adopt", adopt)
+    assert find(DrivenPrefetch)

@@ -1,208 +1,82 @@
-"""The members of a logged service update and read an item, while disks are slow and one member fails.
+"""The members of a logged service update, read and watch a map, while they fail, join again and restart the group.
 
-Reads.tla follows their logs and answers, and checks when each call returns, and with what. A barrier that belongs to no
-single read, such as that of `current` or of the answers to clients, is told as a plain read whose result is dropped.
+Reads.tla follows each run from the first start of the service. It checks when each call returns, and with what. For
+example, suppose that all nodes crash, and that one restarts the group from its log. That log may end with an update
+which no other log has. So the module allows no read there until a barrier has passed.
+
+This file has the moves of the test. `logged_member.py` has the calls, and the spies that tell each member's steps.
 """
 
 import asyncio
-import contextlib
 import contextvars
 import itertools
 from functools import partial
 from pathlib import Path
 
 import pytest
+from hypothesis import note
 from hypothesis import strategies as st
 from hypothesis.stateful import rule
 
+from models.specified.logged_member import Member, Version
 from models.specified.searches import find, search
-from models.specified.spies import Spying, spy
+from models.specified.spies import Spying
 from vsync import Excluded, tools
 from vsync.tla import Specification
+from vsync.tools.data import maps
 from vsync.tools.members.read_gate import ReadGate
 
 pytestmark = pytest.mark.java
 
-MEMBERS = (1, 2, 3)
+NODES = (1, 2, 3)
 PAUSES = (0.0005, 0.002, 0.004, 0.03)
-READS = ("plain", "linearizable", "failing", "client", "current")
+READS = ("plain", "linearizable", "failing", "failing linearizable", "client", "current")
+EVENTS = ("marker", "marker", "barrier", "update")  # at which a fault may strike
 
 
-class Version:
-    """The ids of all updates. A read returns them together with the id that it has in the module."""
-
-    def __init__(self, member):
-        self.ids, self.member = [], member
-
-    def update(self, c: int) -> list[int]:
-        self.member.delivers(c)
-        self.ids.append(c)
-        return self.ids[:-1]
-
-    def read(self, kind: str) -> tuple[int, list[int]]:
-        result = self.member.reads("linearizable" if kind == "linearizable" else "plain"), [*self.ids]
-        if kind == "failing":
-            raise LookupError(*result)
-        return result
-
-
-class Member:
-    """One member, which tells the test of its steps."""
-
-    def __init__(self, test, node):
-        self.test, self.p = test, node.number
-        self.service = tools.Service(node, "s")
-        self.item = tools.Replicated(self.service, "version", lambda: Version(self))
-        self.machine = tools.Recovery(self.service)._machine
-        self.code, self.replica = self.service._member, self.item._replica
-        self.reading = {}  # the last read of each task
-        self.barriers = {}  # for each read that waits for one, the number of the last request before it
-        self.heard = set()  # who has answered which of them, in which view
-        self.checked = set()  # the reads after which a view check has passed
-        self.was_changed, self.before_marker, self.acknowledged, self.answered = True, 0, None, None
-
-    def watch(self):
-        for name, action in [("begin_write", "StartWrite"), ("end_write", "FinishWrite")]:
-            spy(self.machine, name, after=lambda *_, action=action: self.tell(action, n=self.p))
-        for name, action in [("begin_raise", "StartRaise"), ("cover", "FinishRaise")]:
-            spy(self.machine, name, after=lambda *_, action=action: self.tell(action, n=self.p))
-        spy(self.machine, "install", before=self.installs)
-        spy(self.machine, "acknowledge", before=lambda *reach: setattr(self, "acknowledged", reach))
-        spy(self.code.replies, "send", before=self.answers)
-        spy(self.code.gate, "barrier", before=self.begins_barrier, after=self.passes_barrier)
-        spy(self.code.process.line, "check_view", after=self.checks_view)
-        spy(self.code.dispatcher.standstills, "marker_delivered", before=self.gets_marker)
-        spy(self.replica, "own_update_returned", before=lambda _: self.notice_standstill(), after=self.own_update)
-
-    def tell(self, action, **arguments):
-        self.notice_standstill()
-        self.test.tell(action, **arguments)
-
-    def notice_standstill(self):
-        """Only a standstill and an update of its own make a replica count as unchanged."""
-        if self.was_changed and not self.replica.changed_at:
-            self.test.tell("StandStill", p=self.p, k=self.before_marker)
-        self.was_changed = bool(self.replica.changed_at)
-
-    def own_update(self, *_):
-        self.was_changed = bool(self.replica.changed_at)
-
-    def knows(self):
-        self.tell("Knows", p=self.p, isDurable=self.code.gate.is_durable(self.replica.changed_at))
-
-    def delivers(self, c):
-        if sender := self.test.unordered.pop(c, None):
-            self.tell("Update", p=sender, c=c)
-        self.tell("Deliver", n=self.p)
-        self.test.reached("update")
-
-    def installs(self, *_):
-        members = {each.site for each in self.service.group.view.members}
-        if members != self.test.group:
-            self.test.group = members
-            self.tell("Shrink", Q=members)
-        self.tell("Deliver", n=self.p)
-
-    def answers(self, held):
-        """An answer from before the present view counts for nothing, since its caller has heard of the failure."""
-        _, view, k = self.acknowledged
-        if view != self.machine.replica.view:
-            return
-        for _, answers in (each for each in held if isinstance(each, tuple)):
-            caller = self.test.members[answers.caller.site]
-            for c, number in caller.barriers.items():
-                is_later = answers.number + len(answers.bodies) - 1 > number and caller.machine.replica.view == view
-                if is_later and answers.caller == caller.service.me and (c, self.p, view) not in caller.heard:
-                    caller.heard.add((c, self.p, view))
-                    self.tell("Answers", n=self.p, k=k, c=c)
-                    self.answered = view, k
-        if self.answered != (view, k):
-            self.answered = view, k
-            self.tell("AnswersUpdates", n=self.p, k=k)
-
-    def reads(self, kind):
-        self.reading[asyncio.current_task()] = c = next(self.test.ids)
-        self.test.waiting[c] = self
-        self.tell("Read", p=self.p, c=c, kind=kind)
-        return c
-
-    def begins_barrier(self):
-        c = self.reading.get(asyncio.current_task())
-        self.barriers[c if c in self.test.waiting else self.reads("plain")] = self.code.watch.last_request
-        self.test.reached("barrier")
-
-    def passes_barrier(self, _):
-        c = self.reading[asyncio.current_task()]
-        del self.barriers[c], self.test.waiting[c]
-        self.tell("Passes", c=c)
-
-    def checks_view(self, has_passed):
-        if has_passed:
-            self.checked.add(self.reading[asyncio.current_task()])
-
-    def gets_marker(self, number, sender):
-        if sender == self.service.me:
-            self.before_marker = len(self.item.data.ids)
-        self.test.reached("marker")
-
-    async def update(self):
-        c, before = next(self.test.ids), len(self.item.data.ids)
-        self.test.unordered[c] = self.p
-        version = await self.item.update(c)
-        self.tell("ReturnUpdate", c=c)
-        self.tell("Shows", c=c, version=version)
-        self.knows()
-        if self.item.data.ids[before:] == [c]:
-            assert self.code.gate.is_durable(self.replica.changed_at), "the next read would need a barrier"
-
-    async def read(self, kind, *, after_sending=False):
-        if after_sending:
-            self.test.unordered[sent := next(self.test.ids)] = self.p
-            await self.item.send(sent)
-        if kind == "current":
-            version = [*(await self.item.current()).ids]
-            self.tell("Returns", c=(c := self.reads("plain")))
-        else:
-            c, version = await self.result_of(kind)
-            if reader := self.test.waiting.pop(c, None):
-                assert kind != "linearizable" or c in reader.checked, "it has passed neither a barrier nor a view check"
-                reader.tell("PassesChecked" if kind == "linearizable" else "PassesAtOnce", c=c)
-        self.tell("Shows", c=c, version=version)
-        self.knows()
-        assert not after_sending or kind == "client" or sent in version, "a read has missed an update of its process"
-
-    async def result_of(self, kind):
-        if kind == "client":
-            async with self.service.node.spawn() as other:
-                return await tools.Item(tools.Client(other, "s"), "version").read(kind)
-        try:
-            return await self.item.read(kind, linearizable=kind == "linearizable")
-        except LookupError as error:
-            return error.args
+@pytest.fixture(autouse=True)
+def _maps_report_their_steps(monkeypatch):
+    monkeypatch.setattr(maps, "MapData", Version)
 
 
 class DrivenReads(Spying):
     specification = Specification(Path(__file__).with_name("ReadsOnNodes.tla"))
-    untested = ("BeginEra",)
+    # No log is lost, and no operator acts. So no era begins, and the list of nodes stays the same.
+    untested = (
+        *("LoseLog", "CopyLog", "PutBack", "ForgetWatermarks"),
+        *("Operating", "ForceQuorum", "SendEra", "BeginEra", "LearnList"),
+    )
 
     def __init__(self):
         super().__init__()
-        self.members, self.group, self.ids = {}, set(MEMBERS), itertools.count(1)
+        self.has_begun = asyncio.Event()
+        self.members = {}  # by node: the last one that has opened its log
+        self.serving = set()  # the nodes whose members can make calls
+        self.down = set()  # the nodes that have failed, or are about to
+        self.group = set()  # as the module has it
+        self.latest_view = 0  # the number of the last view that the module knows
+        self.call_ids = itertools.count(1)
         self.unordered = {}  # the sender of each update that no member has applied yet
-        self.waiting = {}  # the member of each read that has not passed its gate
-        self.calls, self.victim, self.fault = [], None, {}
+        self.waiting = {}  # by id, the reads that have not passed their gate
+        self.calls = []  # each with its node
+        self.watches = {}  # their tasks, by node and routine
+        self.shown = {}  # the updates that each of those has returned, also before a restart
+        self.faults = {}  # by the event at which each strikes
+        self.moves_left = []
 
     async def main(self, node):
-        member = Member(self, node)
-        async with member.service:
-            self.members[node.number] = member
-            await asyncio.Event().wait()
+        await self.has_begun.wait()
+        if node.number not in self.down:  # an excluded node stays out until the test restarts it
+            member = Member(self, node)
+            async with member.service:
+                self.serving.add(node.number)
+                await asyncio.Event().wait()
+        await asyncio.Event().wait()
 
     def set_up(self):
-        self.wait_until(lambda: len(self.members) == len(MEMBERS))
-        self.wait(0.05)
-        for member in self.members.values():
-            member.watch()
+        self.do(lambda cluster: self.has_begun.set())
+        self.enter(NODES, lambda options: options[0])
+        self.observe()
 
     def observe(self):
         for member in self.members.values():
@@ -210,27 +84,60 @@ class DrivenReads(Spying):
         super().observe()
 
     def variables(self):
-        members = [self.members[p] for p in MEMBERS]
-        return {"data": [m.item.data.ids for m in members], "Logged": [m.machine.log.updates for m in members]}
+        members = [self.members[p] for p in NODES]
+        return {
+            "phase": [member.machine.phase for member in members],
+            "data": [member.ids for member in members],
+            "Logged": [member.machine.log.updates for member in members],
+        }
 
-    def call(self, p, routine, pause=0):
-        async def call():
-            with contextlib.suppress(Excluded) if p == self.victim else contextlib.nullcontext():
-                await routine(self.members[p])
+    # -- The steps of the group as a whole, which the members report ----------------------------
 
-        self.do(lambda cluster: p in cluster.nodes and self.calls.append((p, cluster.run_at(p, call()))))
-        self.wait(pause)
+    def log_opened(self, member, mark):
+        """Only now can we tell the crash of the member before: the log shows whether its last write has arrived."""
+        if before := self.members.get(member.p):
+            if mark != before.machine.log and before.machine.writing and mark.reach == before.machine.writing.reach:
+                self.tell("FinishWrite", n=member.p)
+            self.tell("Crash", n=member.p)
+            self.group.discard(member.p)
+        self.members[member.p] = member
+
+    def group_restarts(self, n, lobby):
+        if self.group:  # a member that has failed, and has not been restarted
+            self.tell("Shrink", Q=set())
+        self.tell("RestartGroup", n=n, Q=lobby)
+        self.group = {n}
+        self.latest_view = 1
+
+    def view_installed(self, member, view):
+        """A view counts as agreed when the first member installs it."""
+        if view.number <= self.latest_view:
+            return
+        nodes = {each.site for each in view.members}
+        if nodes - self.group:
+            self.tell("JoinGroup", n=view.members[-1].site, m=member.p)
+        else:
+            self.tell("Shrink", Q=nodes)
+        self.group = nodes
+        self.latest_view = view.number
 
     def reached(self, event):
-        if fault := self.fault.pop(event, None):
-            self.simulation.loop.call_soon(fault, context=self.outside)
+        if fault := self.faults.pop(event, None):
+            fault()
+
+    # -- The moves ------------------------------------------------------------------------------
 
     @rule(data=st.data())
     def move(self, data):
-        moves = [self.update, self.read, self.read, self.read_under_load, self.read_under_load, self.come_to_rest]
-        moves += [self.change_disk] + ([] if self.victim else [self.doom] * 3)
+        """Take the next move from a shuffled deck, so that even a few runs have all of them."""
+        if not self.moves_left:
+            deck = [self.update, self.read, self.read, self.read_under_load, self.read_under_load, self.change_disk]
+            deck += [self.watch, self.watch, self.read_at_rest, self.lose_one, self.lose_one, self.lose_all]
+            self.moves_left = self.cluster.chance.sample(deck, len(deck))
+        move = self.moves_left.pop()
+        note(f"The move is {move.__name__}.")
         choose = partial(self.one_of, data=data)
-        choose(moves)(choose(MEMBERS), choose)
+        move(choose(sorted(self.serving)), choose)
 
     def update(self, p, choose):
         self.call(p, Member.update, choose(PAUSES))
@@ -240,52 +147,171 @@ class DrivenReads(Spying):
 
     def read_under_load(self, p, choose):
         """Updates arrive during the barriers of the reads."""
-        self.call(choose(MEMBERS), Member.update, 0.003)
+        self.call(choose(NODES), Member.update, 0.003)
         if choose([False, False, True]):  # so that a standstill reaches its time limit
-            self.simulation.loop.call_later(0.003, self.cluster.slow_disk, choose(MEMBERS), 0.1)
+            self.simulation.loop.call_later(0.003, self.cluster.slow_disk, choose(NODES), 0.1)
         for kind in ("current", choose(READS), choose(READS)):
             self.call(p, partial(Member.read, kind=kind))
-            self.call(choose(MEMBERS), Member.update, choose(PAUSES[:-1]))
+            self.call(choose(NODES), Member.update, choose(PAUSES[:-1]))
 
-    def change_disk(self, p, choose):
-        self.do(lambda cluster: cluster.slow_disk(p, choose([0.001, 0.01, 0.04])))
-
-    def doom(self, p, choose):
-        """A node is killed or partitioned at the next event of some kind, at any member. Its disk is behind then."""
-        self.victim, self.outside = p, self.do(lambda cluster: contextvars.copy_context())
-        self.do(lambda cluster: cluster.slow_disk(p, 0.04))
-        fault = choose([self.cluster.crash, self.cluster.crash, self.cluster.cut])
-        self.fault[choose(["marker", "marker", "barrier", "update"])] = partial(fault, p)
-        self.read_under_load(choose([q for q in MEMBERS if q != p]), choose)
-
-    def come_to_rest(self, p, choose):
+    def read_at_rest(self, p, choose):
         """All calls return. After a barrier, the next read needs at most a view check."""
-        self.do(lambda cluster: [cluster.repair_disk(q) for q in MEMBERS])
-        self.finish_calls()
+        self.come_to_rest()
         for kind in (choose(READS), "linearizable", choose(["plain", "linearizable"])):
             self.call(p, partial(Member.read, kind=kind))
             self.finish_calls()
 
+    def change_disk(self, p, choose):
+        self.do(lambda cluster: cluster.slow_disk(p, choose([0.001, 0.01, 0.04])))
+
+    def watch(self, p, choose):
+        """A watch continues where the last one at that node has stopped. An update follows, which one log gets late."""
+        routine = choose([Member.watch, Member.watch, Member.watch_as_client])
+        if (p, routine) not in self.watches:
+            shown = self.shown.setdefault((p, routine), [])
+            self.watches[p, routine] = self.start(p, partial(routine, shown=shown))
+        self.do(lambda cluster: cluster.slow_disk(choose(NODES), 0.04))
+        self.wait(choose(PAUSES))
+        self.call(choose(NODES), Member.update, choose(PAUSES))
+
+    def lose_one(self, p, choose):
+        """A node whose disk is behind is killed or partitioned. The others go on, and then it joins again."""
+        others = sorted(self.serving - {p})
+        self.do(lambda cluster: cluster.slow_disk(p, 0.04))
+        if choose([False, False, False, True]):
+            self.cut_off_at_rest(p, others[0])
+        else:
+            self.strike([p], choose([self.cluster.crash, self.cluster.crash, self.cluster.cut]), choose(EVENTS))
+            self.read_under_load(choose(others), choose)
+        self.come_to_rest()
+        self.wait_until(lambda: all(len(self.members[q].service.members) == len(others) for q in others))
+        self.read_under_load(choose(others), choose)
+        self.restart([p], choose)
+
+    def cut_off_at_rest(self, p, other):
+        """The member at p knows that all have its replica. Only a view check can show that it is being excluded."""
+        self.call(p, partial(Member.read, kind="linearizable"))
+        self.come_to_rest()
+        self.down.add(p)
+        self.do(lambda cluster: cluster.cut(p))
+        self.call(other, Member.update)
+        self.call(p, partial(Member.read, kind="linearizable"))
+
+    def lose_all(self, p, choose):
+        """All nodes are killed under load, while the disk of p is behind. Two restart the group, and the last joins."""
+        self.do(lambda cluster: cluster.slow_disk(p, 0.04))
+        self.strike(NODES, self.cluster.crash, choose(EVENTS))
+        self.read_under_load(choose(NODES), choose)
+        self.come_to_rest()
+        last = choose(NODES)
+        self.restart([q for q in NODES if q != last], choose)
+        self.restart([last], choose)
+
+    # -- What the moves consist of --------------------------------------------------------------
+
+    def start(self, p, routine):
+        async def call():
+            try:
+                await routine(self.members[p])
+            except (Excluded, tools.CallFailed):
+                if p not in self.down:
+                    raise
+
+        return self.do(lambda cluster: cluster.run_at(p, call()))
+
+    def call(self, p, routine, pause=0):
+        """Begin a call at node p, unless that has no member. Then let the nodes run for a moment."""
+        if p in self.serving and p in self.cluster.nodes:
+            self.calls.append((p, self.start(p, routine)))
+        self.wait(pause)
+
+    def strike(self, nodes, fault, event):
+        """Arrange for a fault to hit these nodes just after the next event of this kind, at any member."""
+        outside = self.do(lambda cluster: contextvars.copy_context())  # a process cannot kill itself
+
+        def hit():
+            self.down.update(nodes)
+            fault(*nodes)
+
+        self.faults[event] = partial(self.simulation.loop.call_soon, hit, context=outside)
+
     def finish_calls(self):
-        self.wait_until(lambda: all(task.done() or (p == self.victim and not self.fault) for p, task in self.calls))
-        for _, task in self.calls:
+        self.wait_until(lambda: all(task.done() or p in self.down for p, task in self.calls))
+        for task in [*self.watches.values(), *(task for _, task in self.calls)]:
             if task.done() and not task.cancelled():
                 task.result()
-        self.observe()
+
+    def come_to_rest(self):
+        """Let all calls return, and all watches catch up. A fault that still waits for its event strikes now."""
+        self.do(lambda cluster: [cluster.repair_disk(q) for q in NODES])
+        self.finish_calls()
+        for event in list(self.faults):
+            self.reached(event)
+        self.wait(0.15)  # for the updates that nobody awaits, and for a write that has begun on a slow disk
+        self.serving -= self.down
+        self.wait_until(self.have_watches_caught_up, seconds=3)  # less than a long poll, which would hide a lost signal
+        self.finish_calls()
+
+    def have_watches_caught_up(self):
+        running = [key for key, task in self.watches.items() if key[0] in self.serving and not task.done()]
+        return all(self.shown[p, routine] == self.members[p].ids for p, routine in running)
+
+    def restart(self, nodes, choose):
+        """No call is in flight when a member joins; the header of Reads.tla says how the code differs then."""
+        self.come_to_rest()
+        self.do(lambda cluster: [task.cancel() for task in self.watches.values()])
+        self.watches.clear()
+        self.calls = [(p, task) for p, task in self.calls if p not in nodes]
+        self.do(lambda cluster: cluster.crash(*nodes))
+        self.do(lambda cluster: cluster.heal())
+        self.wait(0.01)
+        self.down.difference_update(nodes)
+        self.do(lambda cluster: cluster.start(*nodes))
+        self.enter(nodes, choose)
+
+    def enter(self, nodes, choose):
+        """The members enter one at a time. Calls go on while a joiner is admitted, or else follow that at once."""
+        self.wait_until(lambda: self.serving and all(self.is_opened(p) for p in nodes), seconds=40)
+        for p in sorted(set(nodes) - self.serving):
+            self.members[p].may_join.set()
+            self.wait_for_view_with(p)
+            if choose([False, True]):
+                self.do(lambda cluster, p=p: cluster.slow_disk(p, 0.04))
+                self.read_under_load(choose(sorted(self.serving - {p})), choose)
+            self.wait_until(lambda p=p: p in self.serving)
+            for q in nodes:
+                self.call(q, partial(Member.read, kind=choose(["plain", "plain", *READS])))
+            self.come_to_rest()
+
+    def is_opened(self, p):
+        return p in self.members and self.members[p].service.node is self.cluster.nodes.get(p)
+
+    def wait_for_view_with(self, p):
+        async def poll(cluster):
+            while p not in self.group or any(self.members[q].view[1] != self.latest_view for q in self.serving):
+                await asyncio.sleep(0.002)
+
+        self.do(poll, seconds=40)
 
     def teardown(self):
         try:
             if self.calls and not self.failure:
-                self.finish_calls()
+                self.come_to_rest()
         finally:
             super().teardown()
 
 
 def test_the_members_follow_their_module():
-    search(DrivenReads, gate=9, long=70, steps=14)
+    search(DrivenReads, gate=4, long=40, steps=12)
 
 
 @pytest.mark.long
 def test_a_gate_that_overlooks_the_last_event_is_found(monkeypatch):
     monkeypatch.setattr(ReadGate, "is_everywhere", lambda self, seen: seen <= self.everywhere + 1)
-    assert "IsDurable" in find(DrivenReads, steps=14)
+    assert "IsDurable" in find(DrivenReads, steps=12)
+
+
+@pytest.mark.long
+def test_a_member_that_takes_the_state_of_its_join_to_be_durable_is_found(monkeypatch):
+    monkeypatch.setattr(ReadGate, "replicas_replaced", lambda self: None)
+    assert "IsDurable" in find(DrivenReads, steps=12)

@@ -1,296 +1,324 @@
-"""Sickness.tla checks who lags, vouches, leaves and returns by `SicknessMachine`, and that no return is overdue.
+"""Members and nodes fall sick on whole simulated nodes, and Sickness.tla checks who asks, vouches, leaves and returns.
 
-The test plays the disks, the clock and the drivers. There are four holders, so that half of them are no majority.
-The module has no clock, so the test itself says when a lag begins and when something is forgotten.
+`sick_nodes.py` tells the module what the nodes do. This file has the faults, as a list of short stories. Each run plays
+all of them, in an order of its own, and with other nodes in the roles p, q and r. A story begins and ends with four
+healthy members, and p begins it with a blank record.
+
+The module forbids a wrong step, such as a return before the probation is over. But it has no clock, so it cannot say
+that a step is late. Therefore the stories also assert how long the nodes take.
 """
 
-from itertools import takewhile
-from pathlib import Path
+import asyncio
+import contextlib
+import math
 
 import pytest
-from hypothesis import strategies as st
-from hypothesis.stateful import initialize, precondition, rule
+from hypothesis import note
+from hypothesis.stateful import rule
 
 from models.specified.searches import find, search
-from vsync.node.durability.sickness import Lag, Others, SicknessMachine
-from vsync.tla import Specification, SpecificationMachine
+from models.specified.sick_nodes import HOLDERS, SickNodes
+from vsync.tools.durability.health import Health
 
 pytestmark = pytest.mark.java
 
-HOLDERS = (1, 2, 3, 4)
-NODES = st.sampled_from(HOLDERS)
-SUBJECTS = [(p, kind) for p in HOLDERS for kind in ("member", "node")]
-TICK, QUESTION_TICKS, UNIT_TICKS, MEMORY_TICKS, STABLE_TICKS = 0.25, 8, 8, 40, 240
-HUNG = 10
-# The seconds of a write at each node, when it is fast and when it is slow. Only a slow one is far behind a fast one.
-SPEEDS = [
-    ((0.001, 0.02, 0.024, 0.001), (0.125, 0.125, 0.5, 0.5)),
-    ((0.09, 0.001, 0.09, 0.001), (0.5, 2, 0.5, 2)),
-    ((0.001, 0.001, 0.09, 0.09), (HUNG, HUNG, 9, 2.5)),
+SLOW = 0.3  # the seconds of a write at which a member lags, although its node keeps its lease
+VERY_SLOW = 2  # those at which the node is excluded too
+
+
+class DrivenSickness(SickNodes):
+    def __init__(self):
+        super().__init__()
+        self.stories_left = []
+
+    @rule()
+    def play_a_story(self):
+        if not self.stories_left:
+            self.stories_left = self.cluster.chance.sample(STORIES, len(STORIES))
+        story = self.stories_left.pop()
+        others = self.cluster.chance.sample([n for n in HOLDERS if n != self.keeper], len(HOLDERS) - 1)
+        p, q, r = sorted(others, key=self.last_departure)
+        self.wait_until(lambda: not self.wary and not self.last_departure(p), seconds=200)
+        note(f"The story is {story.__name__}, with p={p}, q={q}, r={r}. The keeper is {self.keeper}.")
+        story(self, p, q, r)
+        with self.updates():
+            self.wait_until(lambda: self.are_in(*HOLDERS), seconds=70)
+            self.wait(1)  # each member sees a fast write
+        assert not self.shown_as_sick()
+
+    def last_departure(self, p):
+        return max(self.on_record.get((p, kind), 0) for kind in ("member", "node"))
+
+    # -- Slow disks -----------------------------------------------------------------------------
+
+    def a_slow_member_leaves_twice(self, p, q, r):
+        """Its first probation begins again after a relapse. Its second is twice as long, which q does not know."""
+        self.leave_for_a_slow_disk(p)
+        self.wait(3)
+        assert self.shown_as_sick() == {p: "slow_disk"}
+        self.repair(p)
+        self.wait(0.7)
+        self.slow_down(p)
+        self.wait(1.3)
+        self.repair(p)
+        self.expect_return(p, within=4)
+        self.crash(q)
+        self.start(q)
+        self.expect_return(q, within=40)
+        self.leave_for_a_slow_disk(p)
+        self.repair(p)
+        self.expect_return(p, within=6)
+
+    def a_slow_member_is_needed(self, p, q, r):
+        """It returns at once when another crashes. It stays until that one is back, and then leaves again."""
+        self.leave_for_a_slow_disk(p)
+        self.crash(q)
+        self.wait_until(lambda: p in self.viewed, seconds=2.5)
+        with self.updates():
+            self.wait(4)
+            assert p in self.members
+            self.start(q)
+            self.expect_return(q, within=40)
+            self.wait_until(lambda: p not in self.members, seconds=4)
+        self.repair(p)
+
+    def a_member_replaces_one_that_lags(self, p, q, r):
+        """Without p, the members that keep pace are no majority. So p need not finish its second probation."""
+        self.leave_for_a_slow_disk(p)
+        self.repair(p)
+        self.expect_return(p, within=4)
+        self.leave_for_a_slow_disk(p)
+        self.repair(p)
+        self.slow_down(q)
+        with self.updates():
+            self.wait_until(lambda: q in self.lagging, seconds=2)
+            self.expect_return(p, within=1.2)
+            self.wait_until(lambda: q not in self.members, seconds=4)
+        self.repair(q)
+
+    def all_disks_are_slow(self, p, q, r):
+        """Nobody leaves. Nor does p when the others are fast again, since they remember their slow writes."""
+        self.slow_down(*HOLDERS)
+        with self.updates():
+            self.wait(2.5)
+            self.repair(q, r, self.keeper)
+            self.wait(4.5)
+            self.repair(p)
+        assert self.members == set(HOLDERS)
+
+    def a_member_is_no_slower_than_the_others(self, p, q, r):
+        """After a crash it returns with its slow disk, since that is not far behind theirs."""
+        self.crash(p)
+        self.slow_down(*HOLDERS, seconds=0.15)
+        with self.updates():
+            self.wait(0.7)
+            self.start(p)
+            self.expect_return(p, within=4)
+            self.repair(*HOLDERS)
+
+    def an_idle_member_has_a_slow_disk(self, p, q, r):
+        """The disk of q becomes slow after its last update. Only its probe for the question of p shows that."""
+        self.hang(p)
+        with self.updates():  # the first one waits for p, so there is no second
+            self.wait(0.1)
+            self.slow_down(q, seconds=0.5)
+            self.wait_until(lambda: self.vouchers.get(p) == {r, self.keeper}, seconds=2)
+            self.wait(1)
+            self.repair(p, q)
+        assert self.members == set(HOLDERS)
+
+    def a_disk_hangs_beside_half_of_the_holders(self, p, q, r):
+        """No update returns beside it, so after ten seconds it leaves although only two others can vouch."""
+        self.crash(q)
+        self.hang(p)
+        with self.updates():
+            self.wait(9.5)
+            assert p in self.members
+            self.wait_until(lambda: p not in self.members, seconds=3)
+        self.repair(p)
+        self.expect_return(p, within=1.5)
+        self.start(q)
+
+    def a_disk_hangs_beside_one_member(self, p, q, r):
+        """It stays, since the last member could not acknowledge an update alone."""
+        self.crash(q)
+        self.crash(r)
+        self.hang(p)
+        with self.updates():
+            self.wait(13)
+            assert p in self.members
+            self.repair(p)
+        self.start(q)
+        self.expect_return(q, within=2)
+        self.start(r)
+
+    # -- Processes that crash or hang -----------------------------------------------------------
+
+    def a_member_flaps(self, p, q, r):
+        """Two crashes are tolerated. The third costs a probation, and the fourth one that is twice as long."""
+        for probation_seconds in (0, 0, 2, 4):
+            self.crash(p)
+            assert self.shown_as_sick() == ({p: "flapping"} if probation_seconds else {})
+            self.start(p)
+            self.expect_return(p, within=probation_seconds + 1.5)
+
+    def a_process_hangs(self, p, q, r):
+        """Its daemon lets a short pause pass. After a long one it asks for the member, and excludes it."""
+        self.pause(p)
+        self.wait(2)
+        self.resume(p)
+        self.wait(1)
+        assert p in self.members
+        self.pause(p)
+        self.wait(2)
+        assert p in self.members
+        self.wait_until(lambda: p not in self.members, seconds=2.5)
+        self.wait(0.2)
+        assert self.shown_as_sick() == {p: "hung"}
+        self.resume(p)
+        self.expect_return(p, within=6)
+
+    def two_processes_hang(self, p, q, r):
+        """Too few vouch. When q runs again, it does not vouch either, since it was no better than p."""
+        self.pause(p, q)
+        self.wait(5)
+        assert self.lagging == {p, q}
+        self.resume(q)
+        self.wait(4.5)
+        self.resume(p)
+        assert self.members == set(HOLDERS)
+
+    # -- Nodes ----------------------------------------------------------------------------------
+
+    def a_slow_node_is_excluded_twice(self, p, q, r):
+        """The node has probations of its own. Its member begins one only when the node is back."""
+        for probation_seconds in (2, 4):
+            self.exclude_for_a_slow_disk(p)
+            self.wait(4)
+            assert p in self.outside
+            assert self.shown_as_sick() == {p: "slow_disk"}
+            self.repair(p)
+            self.wait_until(lambda: p not in self.outside, seconds=probation_seconds + 4)
+            self.expect_return(p, within=probation_seconds + 5)
+
+    def a_slow_node_is_needed(self, p, q, r):
+        """The service has too few members to acknowledge an update, so the node does not wait for a faster disk."""
+        self.exclude_for_a_slow_disk(p)
+        self.crash(q)
+        self.crash(r)
+        self.wait_until(lambda: p not in self.outside, seconds=10)
+        self.repair(p)
+        self.expect_return(p, within=15)
+        self.start(q)
+        self.expect_return(q, within=2)
+        self.start(r)
+
+    # -- What the stories consist of ------------------------------------------------------------
+
+    def leave_for_a_slow_disk(self, p):
+        self.slow_down(p)
+        with self.updates():
+            self.wait(0.9)
+            assert p in self.members
+            self.wait_until(lambda: p not in self.members, seconds=1.5)
+
+    def exclude_for_a_slow_disk(self, p):
+        """The member leaves first. The node then has to store that the service has a new view."""
+        self.slow_down(p, seconds=VERY_SLOW)
+        with self.updates():
+            self.wait_until(lambda: p in self.outside, seconds=15)
+
+    def expect_return(self, p, within):
+        self.wait_until(lambda: p in self.members and self.are_in(p), seconds=within)
+        self.wait(0.1)
+
+    def shown_as_sick(self):
+        """Return the cause of each sick member, by node, as the status at the keeper shows it to an operator."""
+        addresses = self.services[self.keeper].node.cluster
+        sick = self.cluster.sites[self.keeper].status()["sick_members"]
+        return {addresses.index(each["node"]) + 1: each["cause"] for each in sick}
+
+    @contextlib.contextmanager
+    def updates(self):
+        """The keeper makes one update after the other during the block. Otherwise, no log is written."""
+
+        async def keep_updating():
+            while True:
+                await self.counters[self.keeper].add(1)
+                await asyncio.sleep(0.1)
+
+        task = self.do(lambda cluster: cluster.run_at(self.keeper, keep_updating()))
+        yield
+        self.do(lambda cluster: task.cancel())
+
+    def throttle(self, slow):
+        self.slow = set(slow)
+        self.tell("Throttle", S=set(slow))
+
+    def slow_down(self, *nodes, seconds=SLOW):
+        self.throttle(self.slow | set(nodes))
+        self.do(lambda cluster: [cluster.slow_disk(p, seconds) for p in nodes])
+
+    def hang(self, p):
+        self.throttle(self.slow | {p})
+        self.do(lambda cluster: cluster.hang_disk(p))
+
+    def repair(self, *nodes):
+        """The disk of a member counts as slow until the member has measured the write that was in flight."""
+        self.do(lambda cluster: [cluster.repair_disk(p) for p in nodes])
+        if self.members.intersection(nodes):
+            self.wait(1)
+        self.throttle(self.slow - set(nodes))
+
+    def pause(self, *nodes):
+        """A process that hangs counts as slow, and it cannot fail to notice that."""
+        self.throttle(self.slow | set(nodes))
+        self.notice("Hiccup")
+        self.paused_until |= dict.fromkeys(nodes, math.inf)
+        self.do(lambda cluster: cluster.pause(*nodes, only="application"))
+
+    def resume(self, p):
+        self.do(lambda cluster: cluster.resume(p, only="application"))
+        self.throttle(self.slow - {p})
+        if p in self.members:
+            self.paused_until[p] = self.now
+        self.wait(0.5)
+
+    def crash(self, p):
+        self.departs("Crash", p)
+        self.do(lambda cluster: cluster.crash(p, only="application"))
+        self.wait_until(lambda: p not in self.viewed, seconds=1)
+        self.wait(0.1)
+
+    def start(self, p):
+        self.do(lambda cluster: cluster.start(p))
+
+
+STORIES = [
+    DrivenSickness.a_slow_member_leaves_twice,
+    DrivenSickness.a_slow_member_is_needed,
+    DrivenSickness.a_member_replaces_one_that_lags,
+    DrivenSickness.all_disks_are_slow,
+    DrivenSickness.a_member_is_no_slower_than_the_others,
+    DrivenSickness.an_idle_member_has_a_slow_disk,
+    DrivenSickness.a_disk_hangs_beside_half_of_the_holders,
+    DrivenSickness.a_disk_hangs_beside_one_member,
+    DrivenSickness.a_member_flaps,
+    DrivenSickness.a_process_hangs,
+    DrivenSickness.two_processes_hang,
+    DrivenSickness.a_slow_node_is_excluded_twice,
+    DrivenSickness.a_slow_node_is_needed,
 ]
 
 
-class Member:
-    def __init__(self):
-        self.machine = SicknessMachine(Lag())
-        self.waits = []  # one for each tick, the newest first; None if it had nothing to write
-        self.latest = 0
-        self.lags = self.is_wary = False  # as the module has been told
-        self.question = self.asked_at = 0
-        self.vouchers = set()
-
-    def tick(self, wait):
-        self.machine.lag.ticked(wait)
-        self.waits = [wait, *self.waits[: MEMORY_TICKS - 1]]
-        self.latest = wait or self.latest
-
-    def should_be_wary(self):
-        return max([self.latest, *filter(None, self.waits)]) >= 0.1
-
-    def should_lag(self):
-        """Its slow writes have cost a second in a row, or three in all."""
-        costs = [min(wait, TICK) if wait >= 0.1 else 0 for wait in self.waits if wait]
-        return self.latest >= 0.1 and (sum(takewhile(bool, costs)) >= 1 or sum(costs) >= 3)
-
-
-class DrivenSickness(SpecificationMachine):
-    specification = Specification(Path(__file__).with_name("ExaminedSickness.tla"))
-
-    def __init__(self):
-        super().__init__()
-        self.ticks = 0
-        self.speeds, self.slow = SPEEDS[0], set()
-        self.members = {p: Member() for p in HOLDERS}
-        self.outside = set()
-        self.keeper = SicknessMachine(Lag())  # it stands for the members that keep the records of the others
-        self.waiting = {(p, "node"): SicknessMachine(Lag()) for p in HOLDERS}  # the machine that examines each subject
-        self.well_since = {}  # the tick, for each subject that is out and well
-        self.active_at = {}  # the tick of the last sign of sickness, for each subject with a record
-        self.announced = set()  # the subjects that are out, and have said why
-        self.keeper.view_changed(0, list(map(str, HOLDERS)))
-        for p in HOLDERS:
-            self.waiting[p, "node"].view_changed(0, [str(p)])
-
-    def variables(self):
-        records = {s: self.record_of(s) for s in SUBJECTS}
-        sick = {str(p): each.cause for (p, kind), each in records.items() if kind == "member" and p not in self.members}
-        assert self.keeper.sick_nodes(self.now) == {node: cause for node, cause in sick.items() if cause}
-        assert all((cause == "slow_disk") == ((int(node), "member") in self.announced) for node, cause in sick.items())
-        machines = {p: member.machine for p, member in self.members.items()}
-        least_slow = min(self.speeds[1])
-        return {
-            "Members": set(self.members),
-            "Settled": {q for q, machine in machines.items() if machine.may_vouch(1000 * HUNG, 0)},
-            "lagging": {p for p, machine in machines.items() if machine.lag.is_lagging},
-            "wary": {p for p, machine in machines.items() if machine.lag.worst_seconds >= least_slow},
-            "Vouching": {q for q, machine in machines.items() if machine.may_vouch(least_slow, self.write_at(q))},
-            "strikes": {s: record.strikes for s, record in records.items()},
-            "named": {s for s, record in records.items() if record.cause},
-            "Returning": set(),
-        }
-
-    @property
-    def now(self):
-        return self.ticks * TICK
-
-    def write_at(self, p):
-        return self.speeds[p in self.slow][p - 1]
-
-    def keeper_of(self, s):
-        return self.keeper if s[1] == "member" else self.waiting[s]
-
-    def record_of(self, s):
-        return self.keeper_of(s).record_of(self.now, str(s[0]))
-
-    def view_changed(self, s):
-        p, kind = s
-        nodes = self.members if kind == "member" else {p} - self.outside
-        self.keeper_of(s).view_changed(self.now, list(map(str, nodes)))
-        if s in self.active_at or p not in nodes:
-            self.active_at[s] = self.ticks
-
-    def depart(self, s, cause=""):
-        p, kind = s
-        if cause:
-            self.keeper_of(s).sickness_announced(str(p), cause)
-            self.announced.add(s)
-        if kind == "member":
-            del self.members[p]
-        else:
-            self.outside.add(p)
-            self.well_since.pop((p, "member"), None)
-        self.waiting[p, "member"] = SicknessMachine(Lag())
-        self.view_changed(s)
-        self.examine()
-
-    def examine(self):
-        """Whoever is out tries its disk, and returns if it may."""
-        for p in HOLDERS:
-            s = (p, "node" if p in self.outside else "member")
-            if p not in self.members and not self.stays_out(s):
-                self.step("Return", s=s)
-                self.well_since.pop(s, None)
-                self.announced.discard(s)
-                if p in self.outside:
-                    self.outside.remove(p)
-                else:
-                    self.members[p] = Member()
-                self.view_changed(s)
-                return self.examine()
-
-    def stays_out(self, s):
-        p, kind = s
-        lags = {str(q): member.machine.lag for q, member in self.members.items()}
-        others = Others(
-            holders=list(map(str, HOLDERS)),
-            present=list(lags),
-            healthy=[node for node, lag in lags.items() if not lag.is_lagging],
-            write_seconds=max((lag.worst_seconds for lag in lags.values()), default=0),
-        )
-        if p in self.slow and not any(member.is_wary for member in self.members.values()):
-            self.well_since.pop(s, None)
-        elif self.ticks - self.well_since.setdefault(s, self.ticks) == UNIT_TICKS:
-            self.well_since[s] = self.ticks
-            self.step("Recover", s=s)
-        record = self.keeper.asked_to_return(self.now, str(p)) if kind == "member" else self.record_of(s)
-        if s in self.active_at:
-            self.active_at[s] = self.ticks
-        return self.waiting[s].examined(self.now, self.write_at(p), record, others)
-
-    def tick(self, *, is_busy):
-        self.ticks += 1
-        for p, member in self.members.items():
-            member.tick(self.write_at(p) if is_busy else None)
-        if any(member.should_be_wary() and not member.is_wary for member in self.members.values()):
-            self.step("Hiccup")
-        for p, member in self.members.items():
-            member.lags, lagged = member.should_lag(), member.lags
-            assert member.machine.lag.is_lagging == member.lags
-            if member.lags != lagged:
-                self.step("Lag" if member.lags else "CatchUp", p=p)
-        for p, member in self.members.items():
-            member.is_wary, was_wary = member.should_be_wary(), member.is_wary
-            if was_wary and not member.is_wary:
-                self.step("Forget", p=p)
-        for s, active_at in list(self.active_at.items()):
-            if s not in self.announced and self.ticks - active_at == STABLE_TICKS:
-                del self.active_at[s]
-                self.step("Forgive", s=s)
-        self.examine()
-        for p, member in list(self.members.items()):
-            if member.question and self.ticks - member.asked_at == QUESTION_TICKS:
-                self.decide(p)
-
-    def vouch(self, p, late=None):
-        for q, member in self.members.items():
-            if q not in (p, late) and member.machine.may_vouch(self.members[p].question, self.write_at(q)):
-                self.step("Vouch", q=q, p=p)
-                self.members[p].vouchers.add(q)
-
-    def decide(self, p):
-        member = self.members[p]
-        vouchers = [str(q) for q in member.vouchers]
-        others = Others(holders=list(map(str, HOLDERS)), healthy=vouchers)
-        must_leave_hung = member.lags and member.latest >= HUNG and len(vouchers) == 2
-        if member.machine.answers_received(others, can_continue=len(vouchers) >= 2):
-            self.step("LeaveHung" if must_leave_hung else "Leave", p=p)
-            self.depart((p, "member"), "slow_disk")
-        else:
-            assert not must_leave_hung
-            self.step("Stay", p=p)
-            member.question, member.vouchers = 0, set()
-
-    def askers(self):
-        return [p for p, member in self.members.items() if member.question]
-
-    @initialize(speeds=st.sampled_from(SPEEDS), crashes=st.sampled_from([0, 0, 0, 2, 4, 8]))
-    def begin(self, speeds, crashes):
-        """Member 1 may already be in a crash loop. It returns at once while the crash of another makes it needed."""
-        self.speeds = speeds
-        for _ in range(crashes):
-            for p in (1, 2):
-                if p in self.members:
-                    self.crash(p)
-        if crashes > 2:
-            self.write(UNIT_TICKS)
-            self.crash(1)
-            self.write(STABLE_TICKS)
-
-    @precondition(lambda self: len(self.members) > 2)
-    @rule(p=NODES, then=st.sampled_from(["waits", "recovers", "hangs", "hangs", "is excluded", "flaps"]))
-    def fall_sick(self, p, then):
-        """All are well for a while, and then one disk is slow. The other rules seldom leave so much peace."""
-        self.throttle((), MEMORY_TICKS)
-        if then == "hangs":
-            self.speeds = SPEEDS[-1]
-        self.throttle((p,), 8)
-        if p not in self.askers():
-            return
-        self.vouch(p, late=4 if then == "hangs" else None)
-        if then == "recovers":
-            self.throttle((), 1)
-        if then != "waits":
-            self.decide(p)
-        if then == "is excluded":
-            self.crash(p)
-            self.write(STABLE_TICKS)
-        if then == "flaps":
-            self.throttle((), 2 * UNIT_TICKS)
-            self.crash(p)
-
-    @rule(
-        slow=st.sampled_from([(), (), (1,), (1,), (2,), (3,), (4,), (1, 2), (1, 3), HOLDERS]), ticks=st.integers(0, 9)
-    )
-    def throttle(self, slow, ticks):
-        self.step("Throttle", S=set(slow))
-        self.slow = set(slow)
-        self.examine()
-        self.write(ticks)
-
-    @rule(ticks=st.sampled_from([1, 3, 8, 16, MEMORY_TICKS, STABLE_TICKS]))
-    def write(self, ticks):
-        """After the writes, a member that lags asks the others."""
-        for _ in range(ticks):
-            self.tick(is_busy=True)
-        for p, member in self.members.items():
-            if ticks and not member.question:
-                member.question, member.asked_at = member.machine.ask(), self.ticks
-                assert bool(member.question) == member.lags
-                if member.question:
-                    self.step("Ask", p=p)
-
-    @rule(ticks=st.sampled_from([4, MEMORY_TICKS - 1]))
-    def idle(self, ticks):
-        for _ in range(ticks):
-            self.tick(is_busy=False)
-
-    @precondition(askers)
-    @rule(index=st.integers(0, 3), late=st.sampled_from([0, 0, 0, *HOLDERS]), ends=st.sampled_from([True, True, False]))
-    def answer(self, index, late, ends):
-        """A question reaches the members, perhaps except one. The asker may decide now, or when its time is up."""
-        p = self.askers()[index % len(self.askers())]
-        self.vouch(p, late)
-        if ends:
-            self.decide(p)
-
-    @rule(p=NODES)
-    def crash(self, p):
-        """A member crashes; or, if it is out already and its disk is slow, its node is excluded."""
-        if p in self.members:
-            self.step("Crash", p=p)
-            self.depart((p, "member"))
-        elif p in self.slow - self.outside:
-            self.step("Exclude", p=p)
-            self.depart((p, "node"), "slow_disk")
-
-
-def test_the_class_follows_its_module():
-    search(DrivenSickness, gate=30, long=240, steps=20)
+def test_the_nodes_follow_their_module():
+    search(DrivenSickness, gate=1, long=8, steps=len(STORIES) + 1)
 
 
 @pytest.mark.long
-def test_a_member_that_vouches_as_soon_as_its_disk_is_fast_is_found(monkeypatch):
-    monkeypatch.setattr(
-        SicknessMachine, "may_vouch", lambda self, asker, own: not self.may_be_leaving and asker >= 5 * own
-    )
-    assert "Vouching differs" in find(DrivenSickness, steps=20)
+def test_a_member_that_vouches_without_probing_its_disk_is_found(monkeypatch):
+    async def may_vouch(self, asker_seconds, pause_seconds=0):
+        return self._machine.may_vouch(asker_seconds, pause_seconds)
+
+    monkeypatch.setattr(Health, "_may_vouch", may_vouch)
+    assert "does not allow the step Vouch" in find(DrivenSickness, steps=len(STORIES) + 1)

@@ -88,6 +88,7 @@ class NodeSickness:
         return self._storage.recent_write_seconds >= self._machine.lag.slow_seconds
 
     def _examine(self) -> bool:
+        """Return whether it stays out. If it is out and its disk is slow, that is a strike.  Spec: Sickness!Exclude."""
         if self._node.discovery.system:
             return False
         machine, now = self._machine, self._node.seen.now_ms / 1000
