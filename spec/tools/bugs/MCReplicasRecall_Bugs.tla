@@ -5,11 +5,12 @@
 EXTENDS MCReplicasRecall
 
 (* A member need not recall the joiners of a donor that is gone.            *)
-RecallsNobody(d) == FALSE
+RecallsNobody(d) == {}
 
 (* A member that was gone before the question counts as agreeing.           *)
 TrustsTheUnasked(d) == {Gets(d.update) \cup Silent(d)}
 
-(* A joiner leaves, although another member is leaving on its word.         *)
-LeavesAfterVouching(r) == r.agreeing \cap In = {}
+(* The doubt of a recalled joiner comes before one that it has answered. So *)
+(* it leaves, although another member is leaving on its word.               *)
+LeavesAfterVouching(j) == 0
 =============================================================================

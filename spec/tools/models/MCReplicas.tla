@@ -10,8 +10,8 @@ CONSTANTS Founders, Fragile
 Next ==
     \E p \in Member :
         \/ \E u \in Update, raises \in BOOLEAN : Apply(p, u, raises)
-        \/ \E d \in doubts[p] : Settle(p, d) \/ Leave(p, d) \/ \E q \in Member : Answer(q, p, d)
-        \/ \E q \in Member : Join(p, q)
+        \/ \E d \in doubts[p] : Resolves(p, d) \/ \E q \in Member : Answer(q, p, d)
+        \/ \E q \in Member : Join(p, q, NextView(q), FALSE)
         \/ p \in Fragile /\ Crash(p)
 
 Spec == ReplicasInit(Founders) /\ [][Next]_vars
@@ -23,5 +23,6 @@ JumpingSpec == ReplicasInit(Founders) /\ [][Next \/ Jump]_vars
 SometimesLeavesInv  == \A p \in Member : status[p] # "left"
 SometimesSettlesInv == ~ (Cardinality(In) > 1 /\ \A p \in In : raised[p] # {} /\ doubts[p] = {})
 SometimesDefersInv  == \A p, q \in In : \A d \in doubts[p] : p = q \/ ~ Defers(q, p, d)
-SometimesInheritsInv == \A p \in In : inherited[p] = {}
+SometimesInheritsInv == \A p \in In : \A d \in doubts[p] : d.asks # "donor"
+SometimesStaysInv   == \A p \in In : \A d \in doubts[p] : ~ (d.asks = "all" /\ NobodyVouches(p, d))
 =============================================================================

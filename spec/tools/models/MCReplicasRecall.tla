@@ -11,14 +11,16 @@ Next ==
     \E p \in Member :
         \/ Acts(p)
         \/ p \in Fragile /\ Crash(p) /\ UNCHANGED recallVars
-        \/ \E q \in Member : p \notin Founders /\ status[p - 1] # "out" /\ applied[q] = {1} /\ JoinFrom(p, q)
+        \/ \E q \in Member :
+            /\ p \notin Founders /\ status[p - 1] # "out" /\ applied[q] = {1}
+            /\ JoinFrom(p, q, NextView(q), FALSE)
 
 Spec == ReplicasRecallInit(Founders) /\ [][Next]_<<vars, recallVars>>
 
-(* Joiner Stays. With one update, a joiner neither leaves nor warns while   *)
-(* the founder from which it has its state is a member.                     *)
-JoinerStaysInv == \A j \in Member : donor[j] \in Founders \cap In => status[j] # "left" /\ j \notin warned
+(* Joiner Stays. With one update, a joiner does not leave while the founder *)
+(* from which it has its state is a member.                                 *)
+JoinerStaysInv == \A j \in Member : donor[j] \in Founders \cap In => status[j] # "left"
 
-SometimesRecalledInv == \A r \in recalls : r.joiner \in In /\ MayDiffer(r) => MustStay(r)
-SometimesWarnsInv    == warned = {}
+SometimesRecalledInv == \A r \in recalls : r.joiner \in In => ~ MayDiffer(r)
+SometimesStaysInv    == \A p \in In : \A d \in doubts[p] : ~ (d.asks = "all" /\ NobodyVouches(p, d))
 =============================================================================
