@@ -803,3 +803,42 @@ def test_a_member_calls_its_service_as_a_member(socket: str) -> None:
             assert (blocking.Item(service, "n").update(2), service.call("read n")) == (2, 2)
             with pytest.raises(tools.EntryFailed, match="not trusted"):
                 blocking.Client(node, "closed").call("read n")
+
+
+def test_a_join_waits_for_the_doubt_of_its_donor_and_starts_over_if_that_has_diverged(socket: str) -> None:
+    """The update raises at the donor, and the witness is slow to apply it."""
+    has_raised, may_apply, has_loaded = (threading.Event() for _ in range(3))
+
+    class AtDonor(Counter):
+        def update(self, amount: int) -> int:
+            if has_raised.is_set():  # it has joined again
+                return super().update(amount)
+            has_raised.set()
+            raise MemoryError
+
+    class AtWitness(Counter):
+        def update(self, amount: int) -> int:
+            assert may_apply.wait(30)
+            return super().update(amount)
+
+    class AtJoiner(Counter):
+        def update(self, amount: int) -> int:
+            has_loaded.set()  # data without a checkpoint is loaded by applying its updates again
+            return super().update(amount)
+
+    with serving(socket), contextlib.ExitStack() as stack, ThreadPoolExecutor(1) as thread:
+        services, items = [], []
+        for data in (AtDonor, AtWitness, AtJoiner):
+            services.append(blocking.Service(stack.enter_context(blocking.Node(socket=socket)), "b"))
+            services[-1].add(partial(tools.Replicated, name="n", new=data))
+            items.append(blocking.Item(services[-1], "n"))
+        stack.enter_context(services[0])
+        stack.enter_context(services[1])
+        services[0].send("update n", 5)
+        assert has_raised.wait(30)
+        joining = thread.submit(stack.enter_context, services[2])
+        assert has_loaded.wait(30)
+        assert not joining.done()
+        may_apply.set()
+        joining.result(30)
+        assert items[2].read() == 5

@@ -1,23 +1,28 @@
 -------------------------- MODULE ComparedReplicas ---------------------------
-(* ReplicasRecall, with what test_replicas.py can see of its variables.     *)
+(* ReplicasRecall, with what else test_replicas.py can see of the members.  *)
 EXTENDS ReplicasRecall
 
-Init == \E founders \in {{1, 3}, {1, 3, 4}} : ReplicasRecallInit(founders)
+(* The members of three nodes. Each join of a node takes its next number.   *)
+Numbers == {100 * node + join : node \in 1..3, join \in 1..12}
 
-Recalls == {r \in recalls : r.joiner \in In}
-Donors  == {p \in In : MayDonate(p)}
+Init == ReplicasRecallInit({101})
 
-(* Each member with the update of its first doubt.                          *)
-FirstDoubts ==
-    UNION {{<<p, d.update>> : d \in {e \in doubts[p] : ~ Defers(p, p, e)}} : p \in In}
+Unchanged == UNCHANGED <<vars, recallVars>>
 
-(* Nobody waits without a reason. <<q, p, u>> is the question of p to q.    *)
-Waits(deferred, awaited) ==
-    /\ \A x \in deferred : \A d \in doubts[x[2]] : d.update = x[3] => ~ MayAnswer(x[1], x[2], d)
-    /\ \A x \in awaited : x[1] \in Gets(x[3])
-    /\ UNCHANGED <<vars, recallVars>>
+(* The answers that member p has been sent are those of the module.         *)
+HasDoubt(p, d) == d \in doubts[p] /\ Unchanged
 
-Questions == SUBSET (Member \X Member \X Update)
+(* Member p replies to the update at this place, or its join returns.       *)
+Releases(p, at) == (\A d \in doubts[p] : d.place > at) /\ Unchanged
 
-Next == ReplicasRecallNext(Nat) \/ \E deferred, awaited \in Questions : Waits(deferred, awaited)
+(* These members have no doubt left, and no recall is in flight to them.    *)
+IsAtRest(members) ==
+    /\ In = members /\ \A p \in In : doubts[p] = {}
+    /\ \A r \in recalls : r.joiner \notin In
+    /\ Unchanged
+
+Next ==
+    \/ ReplicasRecallNext(Nat)
+    \/ \E p \in Member : (\E d \in doubts[p] : HasDoubt(p, d)) \/ \E at \in Nat : Releases(p, at)
+    \/ \E members \in SUBSET Member : IsAtRest(members)
 =============================================================================

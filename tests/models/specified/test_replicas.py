@@ -1,486 +1,353 @@
-"""ReplicasRecall.tla checks each question, answer and recall of `Doubts`, and that none is overdue.
+"""ReplicasRecall.tla checks each update, question, answer, state transfer and recall of a service on whole nodes.
 
-The test plays the group. As in a real process, calls learn of a view at once, while the member reads its events later.
+Nodes 1 to 3 have the members, and node 4 has a client and an observer. A move pauses, stops or crashes an application,
+or keeps it busy, so that it reads the events of its group long after its calls have learnt of them.
 """
 
 import asyncio
-from collections import deque
+import contextlib
 from pathlib import Path
 from random import Random
-from types import SimpleNamespace
-from typing import NamedTuple
 
 import pytest
 from hypothesis import strategies as st
-from hypothesis.stateful import initialize, precondition, rule
+from hypothesis.stateful import rule
 
-from models.specified.searches import find, search
-from vsync.tla import Specification, SpecificationMachine
-from vsync.tla.values import Record
-from vsync.tools.members.divergence import MISSED, Doubts, Rejoin
-from vsync.tools.rpc.envelopes import Answer, Ask, raw
-from vsync.tools.rpc.pending_call import PendingCall
-from vsync.tools.rpc.replies import CallMachine
-from vsync.tools.rpc.request import Request
-from vsync.types import Address
+from models.specified.compared_replicas import UPDATE, Comparison
+from models.specified.searches import search
+from models.specified.spies import Spying
+from support.planting import plant
+from vsync import Excluded, StateLost, tools
+from vsync.testing import block
+from vsync.tla import Specification
+from vsync.tools.members.divergence import Doubts
+from vsync.tools.members.states import ServiceState
+from vsync.tools.rpc.caller import Caller
 
 pytestmark = pytest.mark.java
 
-# Member 2 is member 1 when it has returned.
-ADDRESS = {p: Address.of_site(max(p, 2)).process(1) for p in range(1, 7)}
-CLIENT = Address.of_site(9).process(1)
+MEMBERS, CLIENT = (1, 2, 3), 4
 UPDATES_MAX = 8
 SEEDS = st.binary(min_size=4, max_size=4)
 
-
-def place_of(position):
-    view, count = position
-    return 100 * view + count
-
-
-class View(NamedTuple):
-    number: int
-    members: tuple[Address, ...]
-
-
-class Update(NamedTuple):
-    number: int
-    outcome: str  # "succeeds", "raises", or "missed" if the member lacks the entry
-
-
-class Question(NamedTuple):
-    asker: int
-    update: int
-    entry: str
-    body: tuple
-    past: frozenset[int]  # the updates that the asker had applied
-
-    @property
-    def place(self):
-        _, _, position = self.body[0] if self.entry == MISSED else self.body
-        return place_of(position)
+# Each scenario begins with members at the nodes 1 and 2. A move is the name of a method of the machine with its
+# arguments; those of an update are the nodes at which it raises.
+SCENARIOS = {
+    "the donor confirms": "pause 2, update 1 2, start 3, update, resume 2",
+    "the donor has diverged": "pause 2, update 1, start 3, update, resume 2",
+    "the donor fails in doubt": "pause 2, update 1, start 3, crash 1, resume 2",
+    "the joiner is left with an unconfirmed copy": "pause 2, update 1, start 3, pause 1, crash 2, crash 1",
+    "the voucher stops": "pause 1, update 2, pause 2, resume 1, stop 1, resume 2",
+    "the voucher stops and has a joiner": "pause 1, update 2, pause 2, resume 1, start 3, stop 1, resume 2",
+    "a busy member recalls": "pause 2, update 2, keep_busy 2, start 3, crash 1, resume 2",
+    "the recalled joiner has vouched": "pause 2, update 2, start 3, update 2, crash 1, resume 2",
+    "the recalled joiner is left with an observer": "add_observer, pause 2, update 2, start 3, pause 3, crash 1, "
+    "resume 2, crash 2, resume 3",
+    "the sender of a recall returns": "pause 2, update 2, start 3, pause 3, crash 1, resume 2, stop 2, start 2, "
+    "resume 3",
+    "a witness returns before the question": "start 3, pause 2, pause 3, update 2 3, keep_busy 2, resume 3, idle, "
+    "crash 1, resume 2",
+    "a witness returns after its answer": "start 3, pause 1, pause 2, update 1 2 3, update 2 3, keep_busy 2, resume 2, "
+    "idle, stop 3, start 3, resume 1, crash 1",
+}
 
 
-class Recall(NamedTuple):
-    doubt: tuple[int, int]
-    agreeing: frozenset[int]
-    body: Rejoin
+class Values(list):
+    def save(self):
+        return bytes(self)
+
+    def load(self, data):
+        self[:] = data
 
 
-class Member:
-    """All that `Doubts` needs of a member. What it sends and decides goes to the machine."""
-
-    name = "s"
-
-    def __init__(self, machine, number, donor=None):
-        self.machine, self.number = machine, number
-        self.inbox = []
-        self.outcomes = {}  # of the updates that it has applied, in their order
-        self.replied = []  # the updates whose replies have left it
-        self.readers = {}  # for each update, two ways to ask whether what follows from it may leave
-        self.calls = {}  # its open doubts: by update, the question and its call
-        self.answers = deque()  # those in flight to it
-        self.handlers = {}
-        self.woken = asyncio.Event()
-        self.group = SimpleNamespace(me=ADDRESS[number], _membership=SimpleNamespace(donor=ADDRESS.get(donor)))
-        self.watch = machine.watch
-        self.status = SimpleNamespace(is_excluded=False, check_not_excluded=lambda: None)
-        self.process = SimpleNamespace(address=ADDRESS[number], post=self.post)
-        self.caller = self.waiters = self.log = self.entries = self
-        self.doubts = Doubts(self)
-        self.doubts.add_entries()
-
-    def add_entry(self, name, entry, requires):
-        self.handlers[name] = entry.handler
-
-    def add_member_entry(self, name, routine, kind):
-        self.handlers[Rejoin] = routine
-        return lambda rejoin: self.machine.recall_sent(rejoin)
-
-    def takes_as_update(self, entry, kind):
-        return self.outcomes.get(int(entry), "missed") != "missed"
-
-    async def ask(self, watch, entry, body, kind, wants, among):
-        id, _, _ = body[0] if entry == MISSED else body
-        update = int(id.partition("#")[2])
-        question = Question(self.number, update, entry, body, frozenset(self.outcomes))
-        call = PendingCall(watch, entry, CallMachine(wants, bool, among), None)
-        self.calls[update] = question, call
-        self.machine.places[self.number, update] = question.place
-        self.machine.multicast(question)
-        call.delivered()
-        await call.done.wait()
-        self.machine.ending = self.number, update
-        return call.result()
-
-    def narrow(self):
-        for _, call in self.calls.values():
-            call.narrow()
-
-    def post(self, route, answer):
-        self.machine.settled()
-        if isinstance(answer, Answer):
-            self.machine.answer_sent(self, answer)
-        else:
-            self.replied.append(answer)
-
-    def wake(self):
-        self.machine.settled()
-        self.woken.set()
-
-    async def until(self, condition, queue):
-        while not condition():
-            self.woken.clear()
-            await self.woken.wait()
-
-    def warning(self, event, **fields):
-        if "restart this member" in event:
-            self.machine.warned.add(self.number)
-
-    def exclude(self, reason):
-        self.status.is_excluded = True
-        self.machine.excluded(self)
-
-    def serve(self, entry, number, sender, body):
-        """Pass a request to its entry, as the dispatcher does."""
-        request = Request(Ask(number, entry, "cbcast", True, raw(None)), sender, self.group.view.members, self.process)
-        request.body, request._post = body, self.doubts.post
-        self.handlers[entry](request)
-        if not request._is_deferred:
-            request.skip()
-
-    def readable(self):
-        """Return the events that may come next. Within a view, updates come in any order, but before their effects."""
-        events = []
-        for index, event in enumerate(self.inbox):
-            if isinstance(event, View):
-                return events or [event]
-            earlier = self.inbox[:index]
-            if isinstance(event, Question):
-                is_ready = all(isinstance(each, Update) and each.number not in event.past for each in earlier)
-            else:
-                is_ready = isinstance(event, Update) or not earlier
-            if is_ready:
-                events.append(event)
-        return events
+class ServiceWithOwnSave(tools.Service):
+    def save(self):
+        return super().save()
 
 
-class DrivenReplicas(SpecificationMachine):
+class DrivenReplicas(Spying):
     specification = Specification(Path(__file__).with_name("ComparedReplicas.tla"))
-    untested = ("RecallJoiners", "ToldToRejoin", "AnswerLate")
+    untested = ("Confirm", "Suspect", "StayAndRecall", "RecallJoiners", "ToldToRejoin")  # see the subclass
+    nodes = CLIENT
+    daemons = True
+    directories = False
 
-    async def Init(self, status):
-        self.watch = SimpleNamespace(name="s", members=())
-        self.at = {p: Member(self, p) for p in ADDRESS if status[p - 1] == "in"}
-        self.out = set(ADDRESS) - set(self.at)
-        self.view = View(0, ())
-        self.receivers = {}  # of each update
-        self.answered = {}  # by asker and update: each member that has answered, and whether with "succeeded"
-        self.places = {}  # of the questions, by asker and update
-        self.ending = None  # the asker and the update of the call that has just returned
-        self.warned = set()
-        self.change_view()
-        for member in self.at.values():
-            await self.read_all(member)
+    def __init__(self):
+        super().__init__()
+        self.comparison = Comparison(self.tell, has_own_save=False)
+        self.wanted = set()  # the nodes that are to have a member
+        self.serving = set()  # those whose join has returned
+        self.changed = {}  # by node, an event that is set when `wanted` changes
+        self.paused = set()
+        self.updates = 0
+        self.multicast = "abcast"
+        self.observing = None
 
-    def variables(self):
-        held = {p: list(member.outcomes)[len(member.replied) :] for p, member in self.at.items()}
-        return {
-            "In": set(self.at),
-            "place": [place_of(self.at[p].doubts._position) if p in self.at else 0 for p in ADDRESS],
-            "doubts": [set(map(self.as_doubt, self.at[p].calls.values())) if p in self.at else set() for p in ADDRESS],
-            "FirstDoubts": {(p, updates[0]) for p, updates in held.items() if updates},
-            "Donors": {p for p, member in self.at.items() if member.doubts.are_none()},
-            "Recalls": {self.as_recall(p, each) for p, each in self.unread(Recall) if self.is_for(p, each)},
-            "warned": self.warned,
-        }
+    # -- The application ------------------------------------------------------------------------
 
-    def as_doubt(self, asked):
-        question, _ = asked
-        answers = self.answered.get((question.asker, question.update), {})
-        return Record(
-            update=question.update, place=question.place, answered=frozenset(answers), refuted=any(answers.values())
-        )
+    async def main(self, node):
+        n = node.number
+        self.changed[n] = changed = asyncio.Event()
 
-    def as_recall(self, p, recall):
-        return Record(joiner=p, doubt=recall.doubt, agreeing=recall.agreeing)
+        async def until_wanted(is_wanted):
+            while (n in self.wanted) != is_wanted:
+                changed.clear()
+                await changed.wait()
 
-    def is_for(self, p, recall):
-        return ADDRESS[p] in recall.body.joiners
+        while True:
+            await until_wanted(True)
+            with contextlib.suppress(Excluded, StateLost):
+                async with self.new_service(node):
+                    member = self.comparison.at[n]
+                    self.comparison.tell("Releases", p=member.number, at=member.joined_at)
+                    self.serving.add(n)
+                    await until_wanted(False)
+            self.serving.discard(n)
+            await asyncio.sleep(0.02)
 
-    def unread(self, kind):
-        return [(p, event) for p, member in self.at.items() for event in member.inbox if isinstance(event, kind)]
+    def new_service(self, node):
+        n, values = node.number, Values()
+        service = (ServiceWithOwnSave if self.comparison.has_own_save else tools.Service)(node, "s", state=values)
 
-    # -- The group ----------------------------------------------------------------------------------
+        def add(request: tools.Request[tuple[int, list[int]]]) -> int:
+            update, raising = request.body
+            if n in raising:
+                raise tools.Refused("no funds")
+            values.append(update)
+            return self.comparison.at[n].number
 
-    def multicast(self, event):
-        for member in self.at.values():
-            member.inbox.append(event)
+        @service.entry
+        async def work(request: tools.Request[int]) -> None:
+            block(0.05 * (request.body == n))
 
-    def change_view(self):
-        self.watch.members = tuple(ADDRESS[p] for p in self.at)
-        self.view = View(self.view.number + 1, self.watch.members)
-        self.multicast(self.view)
+        service.entry(add, name=UPDATE, updates=True)
+        for other in set(MEMBERS) - {n}:
+            service.entry(add, name=f"{UPDATE} except at {other}", updates=True)
+        self.comparison.watch(n, service)
+        return service
 
-    def remove(self, p):
-        """The answers of p still arrive. If one were lost, it would be as if p had gone before it."""
-        self.at.pop(p).doubts.close()
-        self.change_view()
-        for member in self.at.values():
-            for sender, answer in [each for each in member.answers if each[0] == p]:
-                member.answers.remove((sender, answer))
-                self.pass_on(member, sender, answer)
-            for _, call in member.calls.values():
-                call.member_gone(self.watch, ADDRESS[p])
+    async def send(self, entry, body, on_reply=None):
+        """Send a request from the client, without waiting for the members."""
+        caller = Caller.of(await self.cluster.nodes[CLIENT]._running())
+        watch = await caller.watches.of("s")
+        number = caller.post(watch, entry, body, self.multicast, wants_replies=bool(on_reply))
+        caller.listeners[number] = on_reply
 
-    def pass_on(self, member, sender, answer):
-        if asked := member.calls.get(answer.number % 10):
-            asked[1].answered(ADDRESS[sender], answer)
+    async def be_an_observer(self):
+        async with self.cluster.nodes[CLIENT].join("s", create=False) as group:
+            async for _ in group:
+                pass
 
-    async def read(self, member, event):
-        p = member.number
-        member.inbox.remove(event)
-        match event:
-            case View():
-                self.step("Advance", p=p, to=place_of((event.number, 0)))
-                member.group.view = event
-                member.doubts.view_changed()
-            case Update():
-                await self.apply(member, event)
-            case Question():
-                member.serve(event.entry, 10 * event.asker + event.update, ADDRESS[event.asker], event.body)
-            case Recall():
-                if self.is_for(p, event):
-                    self.step("ToldToRejoin", r=self.as_recall(p, event))
-                member.handlers[Rejoin](SimpleNamespace(body=event.body, sender=ADDRESS[event.doubt[0]]))
-        await self.rest()
+    # -- Moves. Each does nothing if it is not possible now. ------------------------------------
 
-    async def read_all(self, member):
-        while member.number in self.at and member.inbox:
-            await self.read(member, member.readable()[0])
+    def is_joining(self, n):
+        member = self.comparison.at.get(n)
+        return n in self.wanted and not (member and member.has_loaded and member.number in self.comparison.inside)
 
-    async def apply(self, member, update):
-        u, doubts = update.number, member.doubts
-        self.step("Apply", p=member.number, u=u, raises=update.outcome != "succeeds")
-        member.outcomes[u] = update.outcome
-        request = Request(Ask(u, str(u), "cbcast", True, raw(None)), CLIENT, member.group.view.members, member.process)
-        if update.outcome == "missed":
-            doubts.missed(request)
-        else:
-            doubts.updated(request, update.outcome == "raises")
-        if update.outcome != "succeeds" and len(member.group.view.members) == 1:  # there is nobody to ask
-            self.step("Settle", p=member.number)
-        doubts.post(None, u)
-        member.readers[u] = doubts.settled_so_far(), asyncio.create_task(doubts.settled())
+    def is_busy(self, n):
+        return n in self.wanted - self.paused and not self.is_joining(n) and self.comparison.at[n].code.group.behind
 
-    async def rest(self):
-        for _ in range(2 * len(ADDRESS)):  # each member that leaves may end a call of the next
-            await asyncio.sleep(0)
-        assert not self.ending, "a call has ended, and its member has neither left nor settled the doubt"
-        for member in self.at.values():
-            assert member.replied == list(member.outcomes)[: len(member.replied)]
-            for u, (is_settled, waiting) in member.readers.items():
-                assert is_settled() == (u in member.replied)
-                assert waiting.done() == (u in member.replied)
+    def may_interrupt(self, n):
+        """The module has a state transfer as one step, and loses no answer that a member has given."""
+        return n in self.wanted and not self.is_joining(n) and not self.is_busy(n)
 
-    def check_waits(self):
-        deferred, awaited = set(), set()
-        for p, member in self.at.items():
-            has_views_to_read = any(isinstance(event, View) for event in member.inbox)
-            for u, (question, call) in member.calls.items():
-                for q, other in self.at.items():
-                    if q != p and question not in other.inbox and q not in self.answered.get((p, u), ()):
-                        deferred.add((q, p, u))
-                    if ADDRESS[q] in call.machine.awaited and not has_views_to_read:
-                        awaited.add((q, p, u))
-        if deferred or awaited:
-            self.step("Waits", deferred=deferred, awaited=awaited)
+    def update(self, *raising):
+        """The module lets no member apply an update of a view before the donor has come to that view."""
+        if self.updates == UPDATES_MAX or any(map(self.is_joining, MEMBERS)):
+            return
+        self.updates = update = self.updates + 1
+        lacks_entry = len(raising) == 1 and update % 2 == 0
+        entry = f"{UPDATE} except at {raising[0]}" if lacks_entry else UPDATE
+        sending = self.send(entry, (update, raising), lambda reply: self.comparison.replied(reply, update))
+        self.do(lambda cluster: cluster.run_at(CLIENT, sending))
 
-    # -- What the members do ------------------------------------------------------------------------
+    def keep_busy(self, n):
+        for _ in range(20):
+            self.do(lambda cluster: cluster.run_at(CLIENT, self.send("work", n)))
 
-    def answer_sent(self, member, answer):
-        q, (p, u) = member.number, divmod(answer.number, 10)
-        has_succeeded = answer.what == "reply"
-        if q not in self.at:
-            assert not has_succeeded, "a member that leaves has vouched"
-        elif p not in self.at:
-            if has_succeeded:
-                self.step("Advance", p=q, to=self.places[p, u])
-                if member.group._membership.donor:
-                    self.step("AnswerLate", q=q)
-        elif u in self.at[p].calls:
-            if has_succeeded or (q != p and q in self.receivers[u]):
-                self.step("Answer", q=q, p=p, d=self.as_doubt(self.at[p].calls[u]))
-                self.answered.setdefault((p, u), {})[q] = has_succeeded
-            self.at[p].answers.append((q, answer))
-        else:
-            assert not has_succeeded, "a doubt was settled before this answer"
+    def start(self, n):
+        self.wanted.add(n)
+        self.do(lambda cluster: n in self.changed and self.changed[n].set())
 
-    def end_doubt(self, action, **arguments):
-        (p, u), self.ending = self.ending, None
-        self.step(action, p=p, d=self.as_doubt(self.at[p].calls.pop(u)), **arguments)
+    def stop(self, n):
+        if self.may_interrupt(n) and n in self.serving - self.paused and len(self.comparison.inside) > 1:
+            self.wanted.remove(n)
+            self.do(lambda cluster: self.changed[n].set())
 
-    def settled(self):
-        if self.ending:
-            self.end_doubt("Settle")
+    def crash(self, n):
+        if self.may_interrupt(n) and len(self.comparison.inside) > 1:
+            for nodes in (self.wanted, self.serving, self.paused):
+                nodes.discard(n)
+            self.comparison.ends(self.comparison.at[n])
+            self.do(lambda cluster: cluster.crash(n, only="application"))
+            self.do(lambda cluster: cluster.start(n))
 
-    def recall_sent(self, rejoin):
-        doubt = self.ending
-        agreeing = frozenset(q for q in self.receivers[doubt[1]] if ADDRESS[q] in rejoin.agreeing)
-        self.end_doubt("RecallJoiners", agreeing=agreeing)
-        self.multicast(Recall(doubt, agreeing, rejoin))
+    def pause(self, n):
+        if self.may_interrupt(n):
+            self.paused.add(n)
+            self.do(lambda cluster: cluster.pause(n, only="application"))
 
-    def excluded(self, member):
-        """Its dispatcher may still serve some questions."""
-        if self.ending:
-            self.end_doubt("Leave")
-        self.remove(member.number)
-        for event in member.readable():
-            if isinstance(event, Question):
-                member.serve(event.entry, 10 * event.asker + event.update, ADDRESS[event.asker], event.body)
+    def resume(self, n):
+        self.paused.discard(n)
+        self.do(lambda cluster: cluster.resume(n))
 
-    # -- Moves --------------------------------------------------------------------------------------
+    def add_observer(self):
+        if not self.observing:
+            self.observing = self.do(lambda cluster: [cluster.run_at(CLIENT, self.be_an_observer())])
 
-    def send(self, outcomes):
-        u = len(self.receivers) + 1
-        self.receivers[u] = set(self.at)
-        for member, outcome in zip(self.at.values(), outcomes, strict=False):
-            member.inbox.append(Update(u, outcome))
+    def idle(self):
+        self.wait(0.3)
 
-    @precondition(lambda self: self.at and len(self.receivers) < UPDATES_MAX)
+    # -- Runs -----------------------------------------------------------------------------------
+
+    def play(self, moves):
+        for move in filter(None, moves.split(", ")):
+            name, *nodes = move.split()
+            if self.comparison.is_over:
+                return
+            getattr(self, name)(*map(int, nodes))
+            self.wait(0.05)
+            if not any(map(self.is_busy, MEMBERS)):
+                waiting = [p for p, member in self.comparison.inside.items() if not member.has_loaded]
+                self.wait(0.02 * bool(waiting))
+                assert all(self.comparison.at[p // 100].has_loaded for p in waiting), "a state transfer waits"
+
+    def begin(self, *, has_own_save=False, multicast="abcast"):
+        self.comparison.has_own_save, self.multicast = has_own_save, multicast
+        self.play("start 1, start 2")
+
+    def come_to_rest(self):
+        """All joins return and all doubts end, in the code and in the module."""
+
+        def is_at_rest():
+            members = [each.code for each in self.comparison.inside.values()]
+            has_work = any(each.group.behind or not each.doubts.are_none() for each in members if each.status.is_open)
+            return self.comparison.is_over or (self.serving == self.wanted and not has_work)
+
+        for n in sorted(self.paused):
+            self.resume(n)
+        for _ in range(2):  # the end of a doubt may send a recall
+            self.wait(0.05)
+            self.wait_until(is_at_rest)
+        self.comparison.tell("IsAtRest", members=frozenset(self.comparison.inside))
+        self.wait(0.01)
+
+    def random_moves(self, chance, how_many):
+        weights = {"update": 5, "pause": 4, "resume": 3, "start": 4, "stop": 2, "crash": 2, "keep_busy": 1}
+        for name in chance.choices([*weights, "add_observer", "idle"], [*weights.values(), 1, 1], k=how_many):
+            nodes = chance.sample(MEMBERS, chance.choice([0, 1, 1, 2, 3]) if name == "update" else 1)
+            if name == "start":
+                nodes = sorted(set(MEMBERS) - self.wanted)[:1] or nodes
+            self.play(" ".join([name, *map(str, nodes if name in weights else ())]))
+
+    def opening(self, chance):
+        return ""
+
     @rule(seed=SEEDS)
-    async def update(self, seed):
-        """One member gets the last of some updates at once. All else comes later."""
+    def run(self, seed):
         chance = Random(seed)
-        for _ in range(min(chance.choice([1, 2, 3]), UPDATES_MAX - len(self.receivers))):
-            self.send(chance.choices(["succeeds", "raises", "missed"], [3, 3, 1], k=len(self.at)))
-        member = chance.choice(list(self.at.values()))
-        if chance.random() < 0.5:  # as if it had missed reads, which the others do not count
-            self.step("Advance", p=member.number, to=place_of(member.doubts._position) + 2)
-            member.doubts.advance(2)
-        latest = member.inbox[-1]
-        while member.number in self.at and latest in member.inbox:
-            await self.read(member, member.readable()[-1])
-        self.check_waits()
-
-    @precondition(lambda self: any(member.inbox or member.answers for member in self.at.values()))
-    @rule(seed=SEEDS)
-    async def run(self, seed):
-        """Some events are read, and some answers arrive."""
-        chance = Random(seed)
-        askers_lag = chance.random() < 0.4
-        for _ in range(chance.choice([3, 8, 15])):
-            readers = [member for member in self.at.values() if not (askers_lag and member.calls)]
-            ready = [(member, event) for member in readers for event in member.readable()]
-            ready += [(member, None) for member in self.at.values() if member.answers]
-            if not ready:
-                break
-            member, event = chance.choice(ready)
-            if event:
-                await self.read(member, event)
-            else:
-                self.pass_on(member, *member.answers.popleft())
-                await self.rest()
-        self.check_waits()
-
-    @precondition(lambda self: len(self.at) > (1 if self.unread(Recall) else 2))
-    async def Crash(self, p):
-        self.remove(p)
-        await self.rest()
-        self.check_waits()
-
-    def joiners(self):
-        return sorted(self.out - ({2} if 1 in self.at else set()))
-
-    @precondition(lambda self: self.at and self.joiners())
-    @rule(index=st.integers(0, 5))
-    async def join(self, index):
-        await self.join_from(list(self.at.values())[index % len(self.at)])
-        self.check_waits()
-
-    async def join_from(self, donor):
-        await self.read_all(donor)
-        if donor.number in self.at and donor.doubts.are_none() and self.joiners():
-            p = self.joiners()[0]
-            self.step("JoinFrom", p=p, q=donor.number)
-            self.out.remove(p)
-            self.at[p] = Member(self, p, donor.number)
-            self.change_view()
-            await self.read_all(self.at[p])
-
-    @precondition(lambda self: self.at)
-    @rule(index=st.integers(0, 5))
-    async def ask_about_a_read(self, index):
-        """That is no step: a request that another member has missed was no update here, so the answer is null."""
-        member = list(self.at.values())[index % len(self.at)]
-        answers = []
-        member.process.post, post = lambda route, answer: answers.append(answer.what), member.process.post
-        member.serve(MISSED, 0, CLIENT, (("read", member.group.view.number, (0, 0)), "0", "cbcast"))
-        member.process.post = post
-        assert answers == ["null"]
+        if not self.wanted:
+            self.begin(has_own_save=chance.random() < 0.25, multicast=chance.choice(["abcast", "cbcast"]))
+            self.play(self.opening(chance))
+        self.random_moves(chance, 12)
+        self.come_to_rest()
 
 
 class DrivenReplicasRecall(DrivenReplicas):
-    """Its runs begin where a recall may follow, which few runs would reach by chance."""
+    """Its runs begin with most of a scenario, which few runs would reach by chance."""
 
-    untested = ("AnswerLate",)  # the runs of the base class take it more often
+    untested = ()
 
-    @initialize(seed=SEEDS)
-    async def lose_a_witness(self, seed):
-        chance = Random(seed)
-        if len(self.at) == 3 and chance.random() < 0.4:
-            await self.join_from_one_that_agrees()
-        else:
-            await self.join_from_one_that_differs(chance)
-
-    async def join_from_one_that_agrees(self):
-        """An update raises everywhere, and member 4 crashes. Member 1 settles first, and gives its state away."""
-        self.send(["raises"] * 3)
-        await self.crash(4)
-        await self.read_everywhere()
-        while self.at[1].answers:
-            self.pass_on(self.at[1], *self.at[1].answers.popleft())
-        await self.rest()
-        await self.join_from(self.at[1])
-
-    async def join_from_one_that_differs(self, chance):
-        """An update succeeds only at member 1, which gives it to a joiner, and crashes before it answers."""
-        self.send(["succeeds", chance.choice(["raises", "missed"]), "raises"])
-        await self.join_from(self.at[1])
-        if chance.random() < 0.5:  # the joiner may vouch for this update
-            self.send(["succeeds", "raises", *chance.choices(["succeeds", "raises"], [4, 1], k=2)])
-        if chance.random() < 0.5:
-            await self.read_everywhere(but=1)
-        await self.crash(1)
-        if chance.random() < 0.4:  # it returns, perhaps before the others have read that it has left
-            await self.join_from(self.at[max(self.at)])
-        elif chance.random() < 0.5:
-            await self.read_everywhere()
-
-    async def read_everywhere(self, but=None):
-        for p in 2 * sorted(self.at):
-            if p != but and p in self.at:
-                await self.read_all(self.at[p])
-
-    async def crash(self, p):
-        self.step("Crash", p=p)
-        await self.Crash(p)
+    def opening(self, chance):
+        moves = chance.choice(list(SCENARIOS.values())).split(", ")
+        return ", ".join(moves[: len(moves) - chance.choice([0, 0, 1, 2])])
 
 
-def test_the_class_follows_its_module():
-    search(DrivenReplicas, gate=40, long=320, steps=20)
+def follow(scenario, **options):
+    with DrivenReplicas() as machine:
+        machine.start_nodes(seed=0)
+        machine.begin(**options)
+        machine.play(SCENARIOS[scenario])
+        machine.come_to_rest()
+
+
+@pytest.mark.parametrize("scenario", SCENARIOS)
+def test_a_scenario_follows_the_modules(scenario):
+    follow(scenario)
+
+
+def test_the_members_follow_their_module():
+    search(DrivenReplicas, gate=8, long=100, steps=4)
 
 
 def test_the_recalls_follow_their_module():
-    search(DrivenReplicasRecall, gate=60, long=480, steps=12)
+    search(DrivenReplicasRecall, gate=20, long=200, steps=3)
 
 
-def test_a_member_that_never_vouches_is_found(monkeypatch):
-    monkeypatch.setattr(Doubts, "_answer_questions", lambda self: None)
-    assert "does not allow the step Waits" in find(DrivenReplicas, steps=20)
+MISTAKES = {
+    "a donor in doubt gives its state away without saying so": (
+        ServiceState.save_chunks,
+        "doubts.are_inherited and not doubts.are_none()",
+        "False",
+        "the donor has diverged",
+        "does not allow the step Releases",
+    ),
+    "a donor in doubt withholds its state, as below level 16": (
+        Doubts.are_inherited.fget,
+        "self._member.level.value >= INHERITING_LEVEL",
+        "False",
+        "the donor confirms",
+        "a state transfer waits",
+    ),
+    "a joiner relies on a younger member that has got its state from the joiner": (
+        Doubts._has_inherited,
+        "position < (self._first_view, 0)",
+        "False",
+        "the sender of a recall returns",
+        "does not allow the step HasDoubt",
+    ),
+    "a witness that has answered and returned counts as agreeing": (
+        Doubts._ask_witnesses,
+        " - replies._gone)",
+        ")",
+        "a witness returns after its answer",
+        "does not allow the step SettleQuietly",
+    ),
+    "a member that has returned answers for its predecessor": (
+        Doubts._asked,
+        "view < self._first_view",
+        "False",
+        "a witness returns before the question",
+        "does not allow the step Leave",
+    ),
+    "joiners are recalled from the view that the member has read": (
+        Doubts._recall_joiners,
+        "member.watch.members",
+        "member.group.view.members",
+        "a busy member recalls",
+        "does not allow the step RecallJoiners",
+    ),
+    "a member leaves on the word of one that is known to be gone": (
+        Doubts._ask_witnesses,
+        "member.is_logged or witness not in replies._gone",
+        "True",
+        "the voucher stops",
+        "does not allow the step Leave",
+    ),
+    "an observer counts as a copy": (
+        Doubts._leave_unless_last,
+        "if not replies:",
+        "if len(replies.skipped) > 1:\n            return self._leave(reason)\n        if not replies:",
+        "the recalled joiner is left with an observer",
+        "does not allow the step Leave",
+    ),
+}
+"""Each has a function, a piece of its source, what replaces that, a scenario, and words of the report."""
 
 
-@pytest.mark.long
-def test_a_joiner_that_is_not_recalled_is_found(monkeypatch):
-    monkeypatch.setattr(Doubts, "_recall_joiners", lambda self, entry, stayed: None)
-    assert "Recalls differs" in find(DrivenReplicasRecall, steps=12)
+@pytest.mark.parametrize("mistake", MISTAKES)
+def test_a_mistake_is_found(mistake, monkeypatch):
+    function, old, new, scenario, report = MISTAKES[mistake]
+    plant(monkeypatch, function, old, new)
+    with pytest.raises(AssertionError, match=report):
+        follow(scenario)
