@@ -1,7 +1,8 @@
 """Members and clients update a list by CBCAST under a semaphore, while holders fail. AsyncUpdates.tla checks each step.
 
-The links differ much in their delays, so that one replica often lags behind the next holder. Each run also has one
-of the `CASES`, in which a holder crashes or is partitioned just after it has sent its updates.
+The delays of packets differ much, so that one replica often lags behind the next holder. Each run also lets a CBCAST
+and an ABCAST arrive before their causes, and has one of the `CASES`, in which a holder crashes or is partitioned just
+after it has sent its updates.
 """
 
 import asyncio
@@ -109,7 +110,7 @@ class DrivenAsyncUpdates(Spying):
     async def take_turn(self, p, pause=None):
         """Take the semaphore in one of the two ways, and work while it is held."""
         locks = self.locks[p]
-        with contextlib.suppress(Excluded, tools.CallFailed) if pause else contextlib.nullcontext():
+        try:
             if self.cluster.chance.random() < 0.5:
                 async with locks.hold(LOCK):
                     await self.work(p, pause)
@@ -119,6 +120,9 @@ class DrivenAsyncUpdates(Spying):
                     await self.work(p, pause)
                 finally:
                     locks.release(LOCK)
+        except (Excluded, tools.CallFailed):
+            if p not in self.doomed:
+                raise
 
     async def work(self, p, pause):
         chance = self.cluster.chance
@@ -233,6 +237,8 @@ class DrivenAsyncUpdates(Spying):
     def compete_before_and_after_a_failure(self):
         self.compete()
         if not self.doomed:
+            self.ask_after_a_delayed_update()
+            self.update_after_a_delayed_request()
             self.fail_a_holder(*self.case)
 
     def compete(self):
@@ -242,11 +248,34 @@ class DrivenAsyncUpdates(Spying):
         self.do(lambda cluster: turns[-1].cancel())
         self.finish(turns)
 
+    def ask_after_a_delayed_update(self):
+        """Member 2 applies an update of member 1, and asks. Member 3 gets that P before the update that precedes it."""
+        pause, holding = self.begin_to_hold(1, releases=True)
+        self.do(lambda cluster: cluster.cut_link(1, 3, one_way=True))
+        self.resume(pause, seconds=0.05)
+        turns = self.start_turns([2])
+        self.wait(0.2)
+        self.do(lambda cluster: cluster.heal())
+        self.finish([holding, *turns])
+
+    def update_after_a_delayed_request(self):
+        """Member 1 delivers the P of member 2, and updates. The others get that update before they may deliver the P.
+
+        At the others, the P waits behind that of client 5, which cannot get its number until it has reached member 1.
+        """
+        pause, holding = self.begin_to_hold(1, releases=True)
+        self.do(lambda cluster: cluster.cut_link(5, 1, one_way=True))
+        turns = self.start_turns([5])
+        self.wait(0.05)
+        turns += self.start_turns([2])
+        self.wait_until(lambda: len(self.line_at(1)) == 2)
+        self.resume(pause, seconds=0.05)
+        self.do(lambda cluster: cluster.heal())
+        self.finish([holding, *turns])
+
     def fail_a_holder(self, holder, releases, fault):
         """The holder reads, and the others get in line. The fault then hits the holder's updates."""
-        pause = Pause(releases)
-        self.do(lambda cluster: cluster.run_at(holder, self.take_turn(holder, pause)))
-        self.wait_until(pause.has_begun.is_set)
+        pause, _ = self.begin_to_hold(holder, releases=releases)
         turns = self.start_turns(self.locks.keys() - {holder, WITNESS})
         self.wait_until(lambda: len(self.line_at(WITNESS)) == 1 + len(turns))
         self.doomed.add(holder)
@@ -280,6 +309,13 @@ class DrivenAsyncUpdates(Spying):
         self.resume(pause, seconds=0.05)
         assert self.items[WITNESS].data.updates[-1].sender == holder
 
+    def begin_to_hold(self, holder, *, releases):
+        """Let a process take the semaphore and read. Return the `Pause` in which it then is, and its task."""
+        pause = Pause(releases)
+        turn = self.do(lambda cluster: cluster.run_at(holder, self.take_turn(holder, pause)))
+        self.wait_until(pause.has_begun.is_set)
+        return pause, turn
+
     def resume(self, pause, seconds):
         self.do(lambda cluster: pause.is_over.set())
         self.wait(seconds)
@@ -305,30 +341,31 @@ def test_the_nodes_follow_the_module(monkeypatch, holder, releases, fault):
 
 
 def deliverable_without(is_ignored):
-    """Return a wrong `deliverable`, in which a message does not wait for those causes for which `is_ignored` holds."""
+    """Return a wrong `deliverable`, in which a message does not wait for those causes for which `is_ignored` holds.
+
+    A cause may not have arrived yet. Its `number` in the total order then tells an ABCAST from a CBCAST, which has 0.
+    """
 
     def deliverable(self, m):
         if self.who not in m.to or self.has_delivered(m.id):
             return False
-        awaited = [x.id for x in m.stamp.after if self.who in x.to and not self.has_delivered(x.id)]
-        return all(id in self.received and is_ignored(m, self.received[id]) for id in awaited)
+        awaited = [x for x in m.stamp.after if self.who in x.to and not self.has_delivered(x.id)]
+        return all(is_ignored(m, cause) for cause in awaited)
 
     return deliverable
 
 
 @pytest.mark.long
 def test_a_cbcast_that_overtakes_an_abcast_is_found(monkeypatch):
-    """The update of the next holder does not wait for the release before it."""
-    wrong = deliverable_without(lambda m, cause: ordered(cause) and not ordered(m))
+    """An update does not wait for the P or V that precedes it."""
+    wrong = deliverable_without(lambda m, cause: not ordered(m) and cause.number > 0)
     monkeypatch.setattr(AbcastMachine, "deliverable", wrong)
     assert "does not allow the step Apply" in find(DrivenAsyncUpdates, steps=2)
 
 
 @pytest.mark.long
 def test_an_abcast_that_overtakes_a_cbcast_is_found(monkeypatch):
-    """A release does not wait for the updates before it, and a site delivers its pending ABCASTs first."""
-    wrong = deliverable_without(lambda m, cause: ordered(m) and not ordered(cause))
-    ready = AbcastMachine.ready
+    """A P or V does not wait for the update that precedes it."""
+    wrong = deliverable_without(lambda m, cause: ordered(m) and cause.number == 0)
     monkeypatch.setattr(AbcastMachine, "deliverable", wrong)
-    monkeypatch.setattr(AbcastMachine, "ready", lambda self: [] if self.queue() and not self.frozen else ready(self))
-    assert "does not allow the step Dequeue" in find(DrivenAsyncUpdates, steps=2)
+    assert "does not allow the step Enqueue" in find(DrivenAsyncUpdates, steps=2)
