@@ -20,10 +20,12 @@ import threading
 from collections import deque
 from collections.abc import Callable, Coroutine, Generator
 from contextlib import suppress
+from contextvars import Context
 from functools import partial
 from typing import Any, Final, NoReturn, TypeVar
 
 from vsync.errors import InputError
+from vsync.testing.endings.assertions import note_handled_assertion
 from vsync.testing.endings.crashes import park
 from vsync.testing.virtual_loop import CLEANUPS_MAX, RESOLUTION_SECONDS, VirtualLoop
 from vsync.tla.bindings import refers_to
@@ -192,12 +194,17 @@ class SteppedLoop(VirtualLoop):
         raise error
 
     def call_soon(  # type: ignore[override]
-        self, callback: Callable[..., object], *arguments: Any, **options: Any
+        self, callback: Callable[..., object], *arguments: Any, context: Context | None = None
     ) -> asyncio.Handle:
+        """Each turn of a task passes through here. So this leaves out the checks of asyncio's debug mode, for speed."""
+        if self.is_closed():
+            raise RuntimeError("Event loop is closed")
         self._tasks.note_callback(callback, arguments)
         if self._is_cancelling and _is_cancelled_wait_for_thread(callback, arguments):
             self._on_thread(_refusal_of_thread())
-        return super().call_soon(callback, *arguments, **options)
+        handle = asyncio.Handle(callback, arguments, self, context)
+        self._ready.append(handle)
+        return handle
 
     def call_later(self, delay: float, *arguments: Any, **options: Any) -> asyncio.TimerHandle:  # type: ignore[override]
         """Code that sleeps for the rest of a period, such as 1e-17 seconds, needs the clock to move by that too."""
@@ -225,13 +232,14 @@ class SteppedLoop(VirtualLoop):
                 self._fail(InputError(f"{problem}: let it end when it gets CancelledError"))
                 future = self.create_future()
         self._note_handled_error()
-        return super().begin_await(future)
+        note_handled_assertion()
+        return asyncio.Future.__await__(future)
 
     def note_wait(self) -> None:
-        super().note_wait()
         # A task also gets here just after it has suspended its coroutine, when its exception is no longer visible.
         if sys.exception() not in (None, self._outer_error):
             self._note_handled_error()
+            super().note_wait()
 
     run_in_executor = _refusing("threads", "call the function directly")
     _make_subprocess_transport = _refusing("subprocesses", "use an async function in place of the command")
@@ -333,7 +341,7 @@ class SteppedLoop(VirtualLoop):
 
     def _iterate(self) -> None:
         __tracebackhide__ = True
-        if self._next_timer <= self.time() + RESOLUTION_SECONDS:
+        if self._timers and self._next_timer <= self.time() + RESOLUTION_SECONDS:
             self.set_time(max(self.time(), self._next_timer))
         super()._run_once()
 

@@ -19,6 +19,7 @@ from functools import partial
 from typing import Any, Final, NamedTuple
 
 from vsync.testing.failures import cause_of
+from vsync.testing.virtual_loop import VirtualLoop
 from vsync.testing.waiting_tasks import parts_of
 
 _COMBINATORS: Final = "asyncio.tasks"
@@ -42,7 +43,7 @@ class Tasks:
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self.handled: dict[asyncio.Task[Any], BaseException] = {}
         self._loop = loop
-        self._tasks: dict[asyncio.Task[Any], None] = {}  # in the order of their creation
+        self._tasks: dict[int, asyncio.Task[Any]] = {}  # by their ids, in the order of their creation
         self._young_futures: list[weakref.ref[asyncio.Future[Any]]] = []
         self._young_tasks: list[asyncio.Task[Any]] = []
         self._combined = set[asyncio.Future[Any]]()  # those that have had a callback of `shield` or the like
@@ -52,15 +53,15 @@ class Tasks:
         self.stop_watching = weakref.finalize(self, gc.callbacks.remove, hook)
 
     def __iter__(self) -> Iterator[asyncio.Task[Any]]:
-        return iter([*self._tasks])
+        return iter([*self._tasks.values()])
 
     def pending(self) -> list[asyncio.Task[Any]]:
         """Return the tasks that have not ended."""
-        return [task for task in self._tasks if not task.done()]
+        return [task for task in self._tasks.values() if not task.done()]
 
     def add(self, task: Any) -> None:
         """Keep a task. asyncio would forget its exception if it were cancelled after its end, as by a `close`."""
-        self._tasks[task] = None
+        self._tasks[id(task)] = task
         if getattr(task.cancel, "func", None) is not _cancel_unless_done:
             task.cancel = partial(_cancel_unless_done, task, task.cancel)
 
@@ -68,21 +69,26 @@ class Tasks:
         """Note a callback that is being scheduled. It may be a step of a new task, or belong to `shield`."""
         owner = getattr(callback, "__self__", None)
         if isinstance(owner, asyncio.Task):
-            if owner not in self._tasks and owner.get_loop() is self._loop:
+            if id(owner) not in self._tasks and owner.get_loop() is self._loop:
                 self.add(owner)
         elif getattr(callback, "__module__", None) == _COMBINATORS:
-            self._combined.update(each for each in arguments if isinstance(each, asyncio.Future))
+            for each in arguments:
+                if isinstance(each, asyncio.Future) and not isinstance(each, asyncio.Task):
+                    self._combined.add(each)
 
     def note_young_objects(self) -> None:
-        """Note the futures and tasks that were created since the latest collection. They may not have a loop yet."""
+        """Note the futures and tasks that were created since the latest collection, except those that a loop has made.
+
+        Their constructor may still be running, so we cannot yet ask for their loop.
+        """
         for each in gc.get_objects(generation=0):
-            if issubclass(type(each), asyncio.Future):
+            if issubclass(type(each), asyncio.Future) and type(each).__module__ != VirtualLoop.__module__:
                 self._young_futures.append(weakref.ref(each))
                 if isinstance(each, asyncio.Task):
                     self._young_tasks.append(each)
 
     def find_futures(self) -> list[asyncio.Future[Any]]:
-        """Return the loop's futures that still exist, however they were created. The tasks among them are added."""
+        """Return the loop's remaining futures that it has not made itself, and add the tasks among them."""
         self.note_young_objects()
         found = []
         for reference in [*self._young_futures]:

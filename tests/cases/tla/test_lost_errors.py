@@ -397,6 +397,9 @@ def test_code_that_init_has_bound_to_another_loop_is_refused(acting, keeps_the_l
             else:
                 loop.call_later(1, self.code.flush)
 
+        async def teardown(self):
+            """The refusal must not give way to an error about this, although the run has no loop for it."""
+
     try:
         act_once(Unbound)
         with pytest.raises(InputError, match="create the code in a method `Init`"):
