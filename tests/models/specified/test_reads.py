@@ -31,7 +31,8 @@ pytestmark = pytest.mark.java
 NODES = (1, 2, 3)
 PAUSES = (0.0005, 0.002, 0.004, 0.03)
 READS = ("plain", "linearizable", "failing", "failing linearizable", "client", "current")
-EVENTS = ("marker", "marker", "barrier", "update")  # at which a fault may strike
+EVENTS = ("marker", "barrier", "update")  # at which a fault may strike
+STEPS = 13  # the start of the nodes, and one deck of moves
 
 
 @pytest.fixture(autouse=True)
@@ -131,8 +132,9 @@ class DrivenReads(Spying):
     def move(self, data):
         """Take the next move from a shuffled deck, so that even a few runs have all of them."""
         if not self.moves_left:
-            deck = [self.update, self.read, self.read, self.read_under_load, self.read_under_load, self.change_disk]
-            deck += [self.watch, self.watch, self.read_at_rest, self.lose_one, self.lose_one, self.lose_all]
+            deck = [self.update, self.read, self.read_under_load, self.read_during_barriers, self.read_at_rest]
+            deck += [self.change_disk, self.watch, self.watch]
+            deck += [self.lose_one, self.lose_one_in_a_standstill, self.cut_off_at_rest, self.lose_all]
             self.moves_left = self.cluster.chance.sample(deck, len(deck))
         move = self.moves_left.pop()
         note(f"The move is {move.__name__}.")
@@ -153,6 +155,14 @@ class DrivenReads(Spying):
         for kind in ("current", choose(READS), choose(READS)):
             self.call(p, partial(Member.read, kind=kind))
             self.call(choose(NODES), Member.update, choose(PAUSES[:-1]))
+
+    def read_during_barriers(self, p, choose):
+        """Each read has seen a later update than the barrier that is already in flight, so it needs another."""
+        self.do(lambda cluster: cluster.slow_disk(choose(NODES), 0.04))
+        for _ in range(2):
+            self.call(choose(NODES), Member.update, 0.005)
+            self.call(p, partial(Member.read, kind="client"))
+            self.call(p, partial(Member.read, kind=choose(READS)), 0.025)
 
     def read_at_rest(self, p, choose):
         """All calls return. After a barrier, the next read needs at most a view check."""
@@ -175,27 +185,23 @@ class DrivenReads(Spying):
         self.call(choose(NODES), Member.update, choose(PAUSES))
 
     def lose_one(self, p, choose):
-        """A node whose disk is behind is killed or partitioned. The others go on, and then it joins again."""
-        others = sorted(self.serving - {p})
-        self.do(lambda cluster: cluster.slow_disk(p, 0.04))
-        if choose([False, False, False, True]):
-            self.cut_off_at_rest(p, others[0])
-        else:
-            self.strike([p], choose([self.cluster.crash, self.cluster.crash, self.cluster.cut]), choose(EVENTS))
-            self.read_under_load(choose(others), choose)
-        self.come_to_rest()
-        self.wait_until(lambda: all(len(self.members[q].service.members) == len(others) for q in others))
-        self.read_under_load(choose(others), choose)
-        self.restart([p], choose)
+        """A node is killed or partitioned under load."""
+        self.lose(p, choose([self.cluster.crash, self.cluster.cut]), choose(EVENTS), choose)
 
-    def cut_off_at_rest(self, p, other):
+    def lose_one_in_a_standstill(self, p, choose):
+        """A node is killed before it has logged a marker. Its log could still restart the group."""
+        self.lose(p, self.cluster.crash, "marker", choose)
+
+    def cut_off_at_rest(self, p, choose):
         """The member at p knows that all have its replica. Only a view check can show that it is being excluded."""
-        self.call(p, partial(Member.read, kind="linearizable"))
         self.come_to_rest()
+        self.call(p, partial(Member.read, kind="linearizable"))
+        self.finish_calls()
         self.down.add(p)
         self.do(lambda cluster: cluster.cut(p))
-        self.call(other, Member.update)
+        self.call(min(self.serving - {p}), Member.update)
         self.call(p, partial(Member.read, kind="linearizable"))
+        self.continue_without(p, choose)
 
     def lose_all(self, p, choose):
         """All nodes are killed under load, while the disk of p is behind. Two restart the group, and the last joins."""
@@ -208,6 +214,20 @@ class DrivenReads(Spying):
         self.restart([last], choose)
 
     # -- What the moves consist of --------------------------------------------------------------
+
+    def lose(self, p, fault, event, choose):
+        """The disk of p is behind when the fault strikes, so the others have updates that its log lacks."""
+        self.do(lambda cluster: cluster.slow_disk(p, 0.04))
+        self.strike([p], fault, event)
+        self.read_under_load(choose(sorted(self.serving - {p})), choose)
+        self.continue_without(p, choose)
+
+    def continue_without(self, p, choose):
+        """The others make calls in their new view. Then p is restarted, and joins again."""
+        self.come_to_rest()
+        self.wait_until(lambda: all(len(self.members[q].service.members) == len(self.serving) for q in self.serving))
+        self.read(choose(sorted(self.serving)), choose)
+        self.restart([p], choose)
 
     def start(self, p, routine):
         async def call():
@@ -302,16 +322,16 @@ class DrivenReads(Spying):
 
 
 def test_the_members_follow_their_module():
-    search(DrivenReads, gate=4, long=40, steps=12)
+    search(DrivenReads, gate=3, long=30, steps=STEPS)
 
 
 @pytest.mark.long
 def test_a_gate_that_overlooks_the_last_event_is_found(monkeypatch):
     monkeypatch.setattr(ReadGate, "is_everywhere", lambda self, seen: seen <= self.everywhere + 1)
-    assert "IsDurable" in find(DrivenReads, steps=12)
+    assert "IsDurable" in find(DrivenReads, steps=STEPS)
 
 
 @pytest.mark.long
 def test_a_member_that_takes_the_state_of_its_join_to_be_durable_is_found(monkeypatch):
     monkeypatch.setattr(ReadGate, "replicas_replaced", lambda self: None)
-    assert "IsDurable" in find(DrivenReads, steps=12)
+    assert "IsDurable" in find(DrivenReads, steps=STEPS)
