@@ -218,9 +218,12 @@ def _surveyed(log: LogFile) -> LogFile:
 
 
 def check_runs(
-    runs: Sequence[Run], options: CheckOptions, scratch: Path, on_done: Callable[[], object] = lambda: None
+    runs: Sequence[Run],
+    options: CheckOptions,
+    scratch: Path,
+    on_done: Callable[[Run, CheckedTrace], object] = lambda run, result: None,
 ) -> list[CheckedTrace]:
-    """Check each run, and then call `on_done` once for each of its logs. An unusable one gets its error as result."""
+    """Check each run, and then call `on_done` with its result. An unusable one gets its error as result."""
     results: list[CheckedTrace] = []
     doubts = doubts_of(runs)
     for run in runs:
@@ -238,8 +241,7 @@ def check_runs(
         if first in doubts and (result := results[-1].check_result):
             result = attrs.evolve(result, doubts=(*result.doubts, doubts[first]))
             results[-1] = attrs.evolve(results[-1], check_result=result)
-        for _ in run:
-            on_done()
+        on_done(run, results[-1])
     return results
 
 

@@ -13,7 +13,8 @@ command runs, so that `vsync --help` is fast, and a missing package such as z3 a
 Exit code 0 means success, 1 a negative result (such as a violated guarantee), and 2 that there is no result. The help
 of each command gives its own meanings. Python exits with 1 after an uncaught exception, which a script would mistake
 for a violation, so `running` catches them all. A command that is interrupted (by Ctrl-C, a full disk, or a closed pipe)
-exits with 2 and a one-line message, and leaves no processes and no incomplete files behind.
+exits with 2 and a one-line message, and leaves no processes and no incomplete files behind. SIGTERM and SIGHUP act like
+Ctrl-C. No signal loses a failure: a command passes each to `Terminal.note_failure` as soon as it has found it.
 """
 
 from __future__ import annotations

@@ -15,10 +15,10 @@ from vsync.cli.layout import visible
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.parser import asks_for_json, load_command
 from vsync.cli.terminal import Terminal
-from vsync.errors import EngineError, VsyncError
+from vsync.errors import EngineError, EngineStopped, VsyncError
 from vsync.files.locate import how_to_install
 from vsync.files.whole_files import NO_ROOM
-from vsync.jobs.interrupts import exit_on_signals
+from vsync.jobs.interrupts import Terminated, cause_of, deferred_signals, interrupt_on_signals
 
 OPTIONAL_PACKAGES = {
     "z3": "z3-solver",
@@ -40,12 +40,14 @@ def run_command(name: str, words: Sequence[str], *, owns_process: bool) -> int:
         return Exit.NOT_CHECKED
     code: int = Exit.NOT_CHECKED
     try:
-        with _one_interrupt(), exit_on_signals():
+        with _one_interrupt(), interrupt_on_signals():
             code = _run(name, words, owns_process=owns_process)
             sys.stdout.flush()
             return code
     except BrokenPipeError:
         pass  # the reader has closed the pipe
+    except Terminated as end:
+        code = 128 + end.number
     except (KeyboardInterrupt, MemoryError, OSError) as error:
         code = Exit.NOT_CHECKED  # the result may not have been written
         _print_error(_message(error))
@@ -65,18 +67,31 @@ def _run(name: str, words: Sequence[str], *, owns_process: bool) -> int:
             with _never_collected() if owns_process else contextlib.nullcontext():
                 command = load_command(name)
             outcome = command.run(command.parser.parse(words), terminal)
-    except (VsyncError, KeyboardInterrupt, MemoryError, OSError) as error:
+    except (KeyboardInterrupt, EngineStopped) as error:
+        if isinstance(error, Terminated) and not terminal.failures:
+            raise
+        outcome = _interrupted(_message(error), terminal.failures)
+    except (VsyncError, MemoryError, OSError) as error:
         if isinstance(error, BrokenPipeError) or (isinstance(error, OSError) and not in_json):
             raise  # it may be standard output that cannot be written to
         _print_error(_message(error))
         outcome = Outcome(exit=Exit.NOT_CHECKED, error=_message(error))
     except SystemExit:
-        raise  # after --help, or a signal
+        raise  # after --help
     except BaseException as error:  # a stray CancelledError is no Exception
         _report_bug()
         outcome = Outcome(exit=Exit.NOT_CHECKED, error=f"internal error: {type(error).__name__}: {error}")
-    terminal.finish(outcome.as_json(name))
+    with contextlib.suppress(KeyboardInterrupt), deferred_signals():  # the result is complete, so a signal is too late
+        terminal.finish(outcome.as_json(name))
     return outcome.exit
+
+
+def _interrupted(message: str, failures: Sequence[str]) -> Outcome:
+    """Report that a signal has ended the command. A failure that it had found by then is still its verdict."""
+    if failures:
+        message = "\n  ".join([f"{message.rstrip('.')}. These failures had been found:", *dict.fromkeys(failures)])
+    _print_error(message)
+    return Outcome(exit=Exit.VIOLATED if failures else Exit.NOT_CHECKED, error=message)
 
 
 @contextlib.contextmanager
@@ -110,7 +125,7 @@ def _report_bug() -> None:
 def _message(error: BaseException) -> str:
     """Return the one-line message for an error."""
     if isinstance(error, KeyboardInterrupt):
-        return "stopped by Ctrl-C before the result was complete"
+        return f"stopped by {cause_of(error)} before the result was complete"
     if isinstance(error, MemoryError):
         return "out of memory. Use fewer cores or a smaller input."
     if isinstance(error, OSError) and error.errno in NO_ROOM and not error.filename:  # `whole_files` names the others

@@ -43,6 +43,14 @@ class Terminal:
         self._listed: int | None = None  # how many items the list of the report has, once it has begun
         self.results = _Console(sys.stdout)
         self.messages = _Console(sys.stderr)
+        self.failures: list[str] = []  # see `note_failure`
+
+    def note_failure(self, sentence: str) -> None:
+        """Remember a failure as soon as it is certain, without printing it.
+
+        If a signal ends the command before its report, these sentences are printed instead, and the exit code is 1.
+        """
+        self.failures.append(sentence)
 
     def results_to_messages(self) -> None:
         """Send results to standard error, because the command writes a file to standard output."""

@@ -5,27 +5,73 @@ middle of starting another process, before its id is known. `deferred_signals` m
 """
 
 import contextlib
+import math
 import signal
 import threading
+import time
 from collections.abc import Callable, Iterator, Mapping
 from types import FrameType
 
-__all__ = ["deferred_signals", "deliver_deferred", "exit_on_signals", "stop_on_ctrl_c"]
+__all__ = [
+    "Terminated",
+    "cause_of",
+    "deferred_signals",
+    "deliver_deferred",
+    "exit_on_signals",
+    "interrupt_on_signals",
+    "stop_on_ctrl_c",
+]
+
+REPEAT_SECONDS = 2.0
+"""A signal that is repeated within this time counts once. `timeout` and other wrappers send theirs twice."""
 
 _Handler = Callable[[int, FrameType | None], object]
 
 _TERMINATING = [getattr(signal, name) for name in ("SIGTERM", "SIGHUP") if hasattr(signal, name)]
 
 
-@contextlib.contextmanager
-def exit_on_signals() -> Iterator[None]:
+class Terminated(KeyboardInterrupt):
+    """SIGTERM or SIGHUP has ended a command. Whatever code reports its results after Ctrl-C does so for these too."""
+
+    def __init__(self, number: int) -> None:
+        super().__init__(number)
+        self.number = number
+
+
+def cause_of(interrupt: KeyboardInterrupt) -> str:
+    """Returns what a message calls the signal: "Ctrl-C", "SIGTERM" or "SIGHUP"."""
+    return signal.Signals(interrupt.number).name if isinstance(interrupt, Terminated) else "Ctrl-C"
+
+
+def exit_on_signals() -> contextlib.AbstractContextManager[None]:
     """Turns SIGTERM and SIGHUP into SystemExit inside the block, so that the usual clean-up runs.
 
     Does nothing outside the main thread, or for a signal that the application handles itself.
     """
+    return _handled_by(_exit)
+
+
+def interrupt_on_signals() -> contextlib.AbstractContextManager[None]:
+    """Like `exit_on_signals`, but raises `Terminated`. That is for commands.
+
+    A command may run its user's program, and would take a SystemExit for a failure of that program.
+    """
+    raised_at = -math.inf
+
+    def interrupt(number: int, _: FrameType | None) -> None:
+        nonlocal raised_at
+        if time.monotonic() >= raised_at + REPEAT_SECONDS:
+            raised_at = time.monotonic()
+            raise Terminated(number)
+
+    return _handled_by(interrupt)
+
+
+@contextlib.contextmanager
+def _handled_by(handler: _Handler) -> Iterator[None]:
     taken = [number for number in _TERMINATING if _in_main_thread() and signal.getsignal(number) is signal.SIG_DFL]
     for number in taken:
-        signal.signal(number, _exit)
+        signal.signal(number, handler)
     try:
         yield
     finally:

@@ -4,6 +4,7 @@ import asyncio
 import gzip
 import json
 import shutil
+from functools import partial
 from pathlib import Path
 from random import Random
 from unittest.mock import patch
@@ -150,6 +151,11 @@ def test_a_process_that_was_killed_before_its_first_event_is_no_missing_log(tmp_
     assert [*checked({"a": log("1.1", view), "b": log("3.1")}, tmp_path).unused] == ["missing-logs"]
 
 
+def yield_only(verdict, *arguments, **options):
+    """Stands in for TLC's check of one trace."""
+    yield 0, verdict
+
+
 def test_a_step_that_tlc_rejects_after_the_end_of_another_log_is_undecided(vsync, monkeypatch) -> None:
     """It may receive a packet whose sending is missing. A step before that end cannot."""
     for name, clocks in ("a", [1, 4]), ("b", [3, 5]):
@@ -160,7 +166,7 @@ def test_a_step_that_tlc_rejects_after_the_end_of_another_log_is_undecided(vsync
     for line, options, code in (7, [], 1), (8, [], 2), (8, ["--complete"], 1):
         rejected = ProtocolResult(accepted=False, module="Flush", steps=1, line=line, reason="it is not enabled")
         verdict = SpecCheckResult(service=TlcCheckResult(first_events={}), protocol=rejected)
-        monkeypatch.setattr("vsync.cli.traces.check.check_by_spec", lambda *_, given=verdict, **__: [given])
+        monkeypatch.setattr("vsync.cli.traces.check.checked_by_spec", partial(yield_only, verdict))
         assert vsync("check", "--merge", "--spec", "a", "b", *options) == code
 
 

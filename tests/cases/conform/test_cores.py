@@ -1,6 +1,7 @@
 """A search on several cores reports what one core would."""
 
 import os
+import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -38,6 +39,20 @@ def test_what_fails_only_in_a_worker_is_undecided_and_saved(vsync, program, monk
     assert "passes on one. Protocol: n1 " in vsync.err
     assert "another copy has my file" in Path("conform-failure/n1.stderr").read_text()
     assert vsync(*test, "--cores", "1", "--", *program(ONLY_ONE_COPY)) == 0
+
+
+def test_a_signal_does_not_lose_the_failure_of_a_worker(vsync, program, monkeypatch):
+    """It comes when the search begins again on one core, and has yet to meet that failure."""
+
+    def interrupted(*arguments, **options):
+        assert Path("conform-failure/run.jsonl").exists()
+        signal.raise_signal(signal.SIGTERM)
+
+    monkeypatch.setattr(search, "BATCH_RUNS", 20)
+    monkeypatch.setattr(search.ProgramTest, "_batch", interrupted)
+    assert vsync("conform", "--level", "causal", "--cores", "2", "--json", "--", *program()) == 1
+    assert vsync.json["failure"]["rule"] == "Causal"
+    assert vsync.json["stopped_by"] == "SIGTERM"
 
 
 @pytest.mark.long

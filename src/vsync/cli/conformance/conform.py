@@ -151,6 +151,9 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             why = str(error) if isinstance(error, VsyncError) else "the test was interrupted before any run had failed"
             write_whole(Path(arguments.junit), junit_of_error(why, settings.level, command(*arguments.program)))
         raise
+    if report.failed and report.failed.failure:
+        failure = report.failed.failure
+        terminal.note_failure(f"{failure.rule}: {failure.sentence}; the run is in {folder}")
     try:  # the files come first, since a closed pipe ends the command
         if arguments.junit:
             write_whole(Path(arguments.junit), junit_of(report, command(*arguments.program)))

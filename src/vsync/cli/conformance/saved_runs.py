@@ -79,6 +79,8 @@ def replay_against(reader: TraceReader, program: list[str], terminal: Terminal, 
     if not first.failure and (departure or recorded.failure):
         failed, seeds = with_other_seeds(program, first)
     whole = failed or first
+    if whole.failure:
+        terminal.note_failure(f"{reader.name}: {whole.failure.rule}: {whole.failure.sentence}")
     result = sliced(whole)
     shown = show(steps_of(model_of(result))) if show else {}
     _show_stderr(whole, terminal)

@@ -86,6 +86,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     for model in models:
         try:
             results.append(_check(model, arguments, terminal))
+            if _exit(results[-1]) is Exit.VIOLATED:
+                terminal.note_failure(_describe(results[-1]).plain)
         except (EngineError, InputError) as error:
             if len(models) == 1:
                 raise

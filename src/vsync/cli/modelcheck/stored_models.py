@@ -123,6 +123,8 @@ def _check(
 
     def keep(result: ModelResult) -> None:
         check.keep(result)
+        if result.has_verdict and result.is_wrong:
+            terminal.note_failure(f"model {result.model.name}: {model_report.in_a_line(result)}")
         pin(result)
 
     for result in check.earlier:

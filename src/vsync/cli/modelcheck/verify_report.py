@@ -47,6 +47,21 @@ def table(
     )
 
 
+def finished_parts(
+    checked: int,
+    selected: int,
+    machines: MachinesReport,
+    uses: Sequence[UseReport],
+    scenarios: Sequence[ScenarioReport],
+) -> Iterator[RenderableType]:
+    """Yield how far a check had got when it ended early: the number of models, and a line for each finished part."""
+    rows = [("Models", f"{checked} of {selected} were checked")]
+    rows += [("State machines", machines.line)] if machines.results else []
+    rows += [(each.use.name, each.line) for each in uses]
+    rows += [("Scenarios", _of_scenarios(scenarios))] if scenarios else []
+    yield from model_report.in_columns(rows)
+
+
 def problems_of(problems: Sequence[str], terminal: Terminal) -> Iterator[Text]:
     """Yield the problems, as far as they fit."""
     shown = problems[:PROBLEMS_MAX] if terminal.is_screen else problems

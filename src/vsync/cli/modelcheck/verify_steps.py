@@ -160,6 +160,8 @@ def make_runs(terminal: Terminal) -> StepsReport:
     with terminal.progress("fixed runs", len(makers)) as meter:
         for name, make in makers.items():
             runs.append(_made(name, make))
+            for problem in StepsReport(runs=runs[-1:]).problems:
+                terminal.note_failure(problem)
             meter.advance()
             if runs[-1].hangs:
                 break

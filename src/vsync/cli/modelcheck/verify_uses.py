@@ -95,6 +95,8 @@ def try_uses(chosen: Sequence[Use], terminal: Terminal, *, cores: int | None) ->
     with terminal.progress("checks of conformance tests, lessons and traces", len(checks)) as meter:
         for name, found in results_of(_run, checks, cores=cores or usable_cores()):
             problems[name] += found
+            for problem in found:
+                terminal.note_failure(problem)
             meter.advance()
     return [UseReport(use=use, problems=sorted(problems[use.name])) for use in chosen]
 

@@ -108,6 +108,8 @@ def run_and_check(
         with terminal.progress("runs", len(seeds)) as meter:
 
             def on_run(done: Run) -> None:
+                if done.failure:
+                    terminal.note_failure(f"seed {done.seed}: {done.failure}; its trace is {done.trace}")
                 meter.advance(1, f"seed {done.seed}: {done.failure}" if done.failure else "")
 
             report = run_campaign(
@@ -135,7 +137,9 @@ def run_and_check(
         disagreements = []
         for sample, result in checked:
             if sentence := result.disagreement(sample.check_result):
-                disagreements.append((_keep_trace(sample, arguments.keep), sentence))
+                kept = _keep_trace(sample, arguments.keep)
+                disagreements.append((kept, sentence))
+                terminal.note_failure(f"seed {kept.seed}: {sentence}; its trace is {kept.trace}")
     incomplete = _why_incomplete(report, len(seeds), len(checked), interrupted=stop.is_set())
     if until_failure and report.failures:
         incomplete = ""

@@ -18,6 +18,7 @@ from unittest.mock import patch
 
 from vsync.check.narration.steps import ToldStep
 from vsync.files.own_source import is_application
+from vsync.jobs.interrupts import Terminated
 from vsync.node.client.membership import Membership
 from vsync.node.client.stream import Stream
 from vsync.node.values.events import View
@@ -216,6 +217,13 @@ class Debugger(pdb.Pdb):
         self._awaiting = []
         if not self._is_over():
             super().interaction(frame, traceback)
+
+    def cmdloop(self, intro: Any = None) -> None:
+        """Quit at SIGTERM. pdb would take it for Ctrl-C, and only show a new prompt."""
+        try:
+            super().cmdloop(intro)
+        except Terminated:
+            self.set_quit()
 
     def dispatch_return(self, frame: FrameType, arg: Any) -> Any:
         """Let `next` and `return` continue in the caller of an `async def`.

@@ -69,6 +69,8 @@ def replay_each(
         except InputError as error:
             terminal.say(str(error) if trace in str(error) else f"{trace}: {error}")
             outcomes.append(Outcome(exit=Exit.NOT_CHECKED, fields={"file": trace}, error=str(error)))
+        if outcomes[-1].exit is Exit.VIOLATED:
+            terminal.note_failure(f"{trace}: the replay fails")
         terminal.show(Text())
     exits = [outcome.exit for outcome in outcomes]
     words = {Exit.HOLDS: "passed", Exit.VIOLATED: "failed", Exit.NOT_CHECKED: "without a result"}

@@ -117,6 +117,7 @@ def _replay_run(
             doubts.append(run.doubt)
         elif reports[-1]["result"] in ("differs", "failed"):
             has_fault = True
+            terminal.note_failure(f"{contents.path}: the replay fails, or differs from the journal")
         if run.has_quit:
             break
     result = max((report["result"] for report in reports), key=RESULTS.index, default="exact")

@@ -15,6 +15,7 @@ JSON: `scenarios`, a list of objects with `name`, `title`, `steps`, `events`, `e
 """
 
 import argparse
+import contextlib
 import difflib
 import io
 import itertools
@@ -35,7 +36,7 @@ from vsync.cli.outcome import STYLES, Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.cli.traces.spec_coverage import spec_warnings
 from vsync.errors import EngineError, InputError
-from vsync.modelcheck.validation.agreement import SpecCheckResult, check_by_spec
+from vsync.modelcheck.validation.agreement import SpecCheckResult, checked_by_spec
 from vsync.outputs import check_unnamed, trace_of
 from vsync.sim.environment.moves import Arrive
 from vsync.sim.replaying.golden import golden_difference, golden_path
@@ -158,7 +159,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     for name, scenario in scenarios.items():
         for warning in _unknown_names(scenario):
             terminal.say(f"vsync: {name}: {warning}")
-    reports = [report_on(name, files[name], scenario) for name, scenario in scenarios.items()]
+    reports = [noted(report_on(name, files[name], scenario), terminal) for name, scenario in scenarios.items()]
     if arguments.spec:
         warn_of_checkout(terminal.say)
         reports = _check_with_tlc(reports, arguments.cores, terminal)
@@ -168,7 +169,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     elif outputs:
         reports = [attrs.evolve(each, trace=each.result.write(outputs[each.name])) for each in reports]
     if arguments.golden:
-        reports = [compare_with_golden(each) for each in reports]
+        reports = [noted(compare_with_golden(each), terminal) for each in reports]
     if arguments.write_golden:
         reports = [_write_golden(each) for each in reports]
     if len(reports) == 1:
@@ -208,6 +209,13 @@ def select_scenarios(words: Sequence[str]) -> dict[str, Path]:
 def report_on(name: str, file: Path, scenario: Scenario) -> ScenarioReport:
     """Run a scenario, and return its report."""
     return ScenarioReport(name=name, file=file, result=run_scenario(scenario))
+
+
+def noted(report: ScenarioReport, terminal: Terminal) -> ScenarioReport:
+    """Tell the terminal the failures of a scenario, so that a signal cannot lose them. Return the report."""
+    for failure in report.failures:
+        terminal.note_failure(f"scenario {report.name}: {failure}")
+    return report
 
 
 def compare_with_golden(report: ScenarioReport) -> ScenarioReport:
@@ -267,12 +275,17 @@ def _check_with_tlc(reports: list[ScenarioReport], cores: int | None, terminal: 
     """Check all runs with TLC at once, and add the verdicts to their reports."""
     with tempfile.TemporaryDirectory(prefix="vsync-") as scratch:
         paths = [each.result.write(Path(scratch) / f"{number}.jsonl") for number, each in enumerate(reports)]
+        checked = [*reports]
         try:
-            with terminal.progress("TLC", 2 * len(paths)) as meter:
-                verdicts = check_by_spec(paths, cores=cores, on_done=meter.advance)
+            with (
+                terminal.progress("TLC", 2 * len(paths)) as meter,
+                contextlib.closing(checked_by_spec(paths, cores=cores, on_done=meter.advance)) as verdicts,
+            ):
+                for index, spec in verdicts:
+                    checked[index] = noted(attrs.evolve(reports[index], spec=spec, error=spec.unusable), terminal)
         except EngineError as error:
             return [attrs.evolve(each, error=str(error)) for each in reports]
-    return [attrs.evolve(each, spec=spec, error=spec.unusable) for each, spec in zip(reports, verdicts, strict=True)]
+    return checked
 
 
 # -- Output ---------------------------------------------------------------------------------------

@@ -44,6 +44,7 @@ Spec: VSProperties, TraceService, TraceCbcast, TraceSiteViews. Paper: 2.4.
 """
 
 import argparse
+import contextlib
 import tempfile
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -77,7 +78,7 @@ from vsync.cli.outcome import STYLES, Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.cli.traces.check_report import guarantees_table, report_many, report_one, views_table
 from vsync.cli.traces.file_result import FileResult
-from vsync.cli.traces.junit import junit
+from vsync.cli.traces.junit import junit, junit_of_interruption
 from vsync.cli.traces.node_logs import node_steps
 from vsync.cli.traces.own_steps import each_alone, own_coverage, with_own_steps, with_unread_module
 from vsync.cli.traces.partial_logs import with_spec
@@ -87,7 +88,8 @@ from vsync.errors import EngineError, EngineStopped, InputError
 from vsync.files.folders import files_below
 from vsync.files.locate import modules_from
 from vsync.files.whole_files import write_whole
-from vsync.modelcheck.validation.agreement import check_by_spec
+from vsync.jobs.interrupts import cause_of
+from vsync.modelcheck.validation.agreement import checked_by_spec
 from vsync.modelcheck.validation.own.trace_module import TraceModule, refuse_unread, trace_module_in
 from vsync.modelcheck.validation.parts import parts_of
 from vsync.outputs import check_report
@@ -168,6 +170,16 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
+    try:
+        return _run(arguments, terminal)
+    except (KeyboardInterrupt, EngineStopped):
+        if arguments.junit:  # or else CI would show an older report
+            check_report(arguments.junit, traces=[Path(word) for word in (*arguments.file, arguments.output) if word])
+            write_whole(arguments.junit, junit_of_interruption(terminal.failures))
+        raise
+
+
+def _run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if arguments.output and leads_to_standard_output(arguments.output):
         terminal.results_to_messages()
     refuse_alone(arguments, "--spec", ("--prefix", "--cores", "--spec-directory"), why="it applies only to TLC")
@@ -228,6 +240,8 @@ def _check(arguments: argparse.Namespace, terminal: Terminal, module: TraceModul
         checked += skipped_traces(arguments.file, traces)
         unread = unread_note(arguments.file, (*traces, *(each.path for each in checked)))
         results = [FileResult(**attrs.asdict(each, recurse=False)) for each in checked]
+        if arguments.merge:
+            results[0].note_failure(terminal)
         if module:
             results = with_own_steps(results, module, arguments.prefix, terminal)
         elif arguments.spec:
@@ -302,10 +316,14 @@ def _check_with_progress(
 ) -> list[CheckedTrace]:
     """Check each run, and show the progress if there are many files."""
     files = sum(map(len, runs))
-    if files < PROGRESS_FILES_MIN:
-        return check_runs(runs, options, scratch)
-    with terminal.progress("files", files) as meter:
-        return check_runs(runs, options, scratch, on_done=meter.advance)
+    with terminal.progress("files", files) if files >= PROGRESS_FILES_MIN else contextlib.nullcontext() as meter:
+
+        def on_done(run: Run, checked: CheckedTrace) -> None:
+            FileResult(**attrs.asdict(checked, recurse=False)).note_failure(terminal)
+            if meter:
+                meter.advance(len(run))
+
+        return check_runs(runs, options, scratch, on_done)
 
 
 def _prepare_for_tlc(each: FileResult, prefix: int | None) -> FileResult:
@@ -327,15 +345,20 @@ def _check_with_tlc(
     total = 2 * len(usable) if len(usable) > NAMED_LOGS_MAX or terminal.messages.file.isatty() else None
     with terminal.progress("TLC", total) as meter:
         steps = StepProgress(terminal, meter)
+        checked: dict[str, FileResult] = {}
+        verdicts = checked_by_spec(
+            paths, cores=cores, on_done=meter.advance, on_steps=steps.add, chosen=parts, prefix=prefix
+        )
         try:
-            verdicts = check_by_spec(
-                paths, cores=cores, on_done=meter.advance, on_steps=steps.add, chosen=parts, prefix=prefix
-            )
+            with contextlib.closing(verdicts):
+                for index, verdict in verdicts:
+                    result = with_spec(usable[index], verdict)
+                    result.note_failure(terminal)
+                    checked[result.file] = result
         except EngineError as error:
             return [each if each.error else attrs.evolve(each, error=str(error)) for each in results]
-        except KeyboardInterrupt:
+        except KeyboardInterrupt as stop:
             raise EngineStopped(
-                f"stopped by Ctrl-C before the result was complete. TLC had accepted {steps}."
+                f"stopped by {cause_of(stop)} before the result was complete. TLC had accepted {steps}."
             ) from None
-    spec = dict(zip((each.file for each in usable), verdicts, strict=True))
-    return [with_spec(each, spec[each.file]) if each.file in spec else each for each in results]
+    return [checked.get(each.file, each) for each in results]

@@ -99,6 +99,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     with rereadable(arguments.file) as path:
         loaded = FileCheck(path, options)
         record, check_result = loaded.record(), loaded.check_result
+        if not check_result.accepted:
+            terminal.note_failure(f"{arguments.file}: {check_result.verdict}")
         names = group_names(loaded)
         of_a_log = explanations_of_a_log(loaded.header, path)
     if of_a_log and not (requested or arguments.minimise):

@@ -27,6 +27,7 @@ from vsync.check.verdict import (
 from vsync.cli.guarantee_options import repeat_options
 from vsync.cli.layout import counted
 from vsync.cli.outcome import Exit
+from vsync.cli.terminal import Terminal
 from vsync.modelcheck.validation.agreement import SpecCheckResult
 from vsync.modelcheck.validation.own.verdict import StepsVerdict
 from vsync.modelcheck.validation.parts import Parts
@@ -124,6 +125,11 @@ class FileResult(CheckedTrace):
     def verdict(self) -> str:
         """The verdict in words."""
         return self._decide().words
+
+    def note_failure(self, terminal: Terminal) -> None:
+        """Tell the terminal if the file does not hold, so that a signal cannot lose that verdict."""
+        if self.exit is Exit.VIOLATED:
+            terminal.note_failure(f"{self.file}: {self.verdict}")
 
     def _decide(self) -> TraceVerdict:
         if self.check_result is None:

@@ -57,3 +57,10 @@ def _test_cases(each: FileResult) -> Iterator[tuple[str, str, list[str]]]:
             yield name, "", []
         elif own:
             yield name, "error" if name in each.unmet else "skipped", [f"not checked: {own[0].reason}"]
+
+
+def junit_of_interruption(failures: Sequence[str]) -> str:
+    """Return JUnit XML for a check that a signal has ended, with the failures that it had found by then."""
+    cases: list[TestCase] = [(sentence, "failure", [sentence]) for sentence in dict.fromkeys(failures)]
+    cases.append(("the other traces", "error", ["the check was interrupted before the result was complete"]))
+    return junit_text("vsync check", [("an interrupted check", cases)])

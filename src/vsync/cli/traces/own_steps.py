@@ -14,10 +14,12 @@ from vsync.cli.traces.file_result import FileResult
 from vsync.cli.traces.spec_coverage import StepProgress
 from vsync.errors import EngineStopped, InputError
 from vsync.files.folders import files_below
+from vsync.jobs.interrupts import cause_of
 from vsync.modelcheck.tla.sources import bundled_modules
 from vsync.modelcheck.validation.own import steps
 from vsync.modelcheck.validation.own.steps import Counts
 from vsync.modelcheck.validation.own.trace_module import HOW_TO_ADD, TraceModule
+from vsync.modelcheck.validation.own.verdict import StepsVerdict
 from vsync.traces.format import open_trace
 
 
@@ -44,17 +46,21 @@ def with_own_steps(
     with terminal.progress("TLC", None) as meter:
         progress = StepProgress(terminal, meter)
         progress.add(sum(len(run.steps) for run in runs), 0)
+        files = dict(zip(runs, usable, strict=True))
+        checked: dict[str, FileResult] = {}
+
+        def keep(run: steps.Run, verdict: StepsVerdict) -> None:
+            name = files[run].file
+            checked[name] = attrs.evolve(files[run], own_steps=verdict, error=verdict.error(name), prefix_lines=prefix)
+            checked[name].note_failure(terminal)
+
         try:
             with Validator(module, on_accepted=lambda count: progress.add(0, count)) as validator:
-                verdicts = validator.verdicts(runs)
-        except KeyboardInterrupt:
+                validator.verdicts(runs, on_verdict=keep)
+        except KeyboardInterrupt as stop:
             raise EngineStopped(
-                f"stopped by Ctrl-C before the result was complete. TLC had accepted {progress}."
+                f"stopped by {cause_of(stop)} before the result was complete. TLC had accepted {progress}."
             ) from None
-    checked = {
-        each.file: attrs.evolve(each, own_steps=verdict, error=verdict.error(each.file), prefix_lines=prefix)
-        for each, verdict in zip(usable, verdicts, strict=True)
-    }
     return [checked.get(each.file, each) for each in results]
 
 

@@ -199,6 +199,8 @@ def run(
         if part.around is not None and part.around > (count := loaded.compact.last_line):
             raise InputError(f"{arguments.file} has only {count:,} lines: give --around one of them")
         check_result, failure = loaded.check_result, failure_of(loaded.header)
+        if not check_result.accepted:
+            terminal.note_failure(f"{arguments.file}: {check_result.verdict}")
         found = _explanations(loaded.record(), check_result, arguments.guarantee)
         violations, found = found, found or [*explanations_of_a_log(loaded.header, path)]
         shown_run = _read(path, loaded, part, arguments.addresses, with_packets=arguments.packets)

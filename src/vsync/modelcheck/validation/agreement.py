@@ -15,7 +15,7 @@ from __future__ import annotations
 import re
 import threading
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, as_completed
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -159,7 +159,7 @@ def checked_by_spec(
     chosen: Mapping[Path | str, Parts] | None = None,
     prefix: int | None = None,
     on_steps: OnSteps = lambda found, accepted: None,
-) -> Iterator[tuple[int, SpecCheckResult]]:
+) -> Generator[tuple[int, SpecCheckResult], None, None]:
     """Yields TLC's verdicts on the traces in files as they become known, each with the index of its file.
 
     `cores` is the number of cores to use, all if None. `on_done` gets the number of traces that are done; each trace is

@@ -110,7 +110,7 @@ def test_a_scenario_that_tlc_cannot_check_neither_holds_nor_fails(
     def without_java(*arguments: object, **keywords: object) -> None:
         raise EngineError("Java is not installed")
 
-    monkeypatch.setattr("vsync.cli.simulation.scenario.check_by_spec", without_java)
+    monkeypatch.setattr("vsync.cli.simulation.scenario.checked_by_spec", without_java)
     files = [tmp_path / "a.story", tmp_path / "b.story"]
     for file in files:
         file.write_text(f"{HEAD}the system begins with 1.1\n")

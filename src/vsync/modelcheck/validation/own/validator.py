@@ -53,13 +53,25 @@ class Validator:
         self._evaluator, self._given = None, None
         self._loads = self._bytes = 0
 
-    def verdicts(self, runs: Iterable[Run]) -> list[StepsVerdict]:
-        """Returns the verdict on each run."""
+    def verdicts(
+        self, runs: Iterable[Run], on_verdict: Callable[[Run, StepsVerdict], object] = lambda run, verdict: None
+    ) -> list[StepsVerdict]:
+        """Returns the verdict on each run. `on_verdict` gets each as soon as it is certain."""
         runs = list(runs)
-        found = {run: self._verdict(run) for run in self._by_constants(runs)}
+        found: dict[Run, StepsVerdict | None] = {}
+
+        def decide(run: Run, *, is_repeated: bool) -> None:
+            verdict = self._verdict(run, is_repeated=is_repeated)
+            found[run] = verdict
+            if verdict:
+                on_verdict(run, verdict)
+
+        for run in self._by_constants(runs):
+            decide(run, is_repeated=False)
         if unconfirmed := [run for run, verdict in found.items() if verdict is None]:
             self.close()
-            found |= {run: self._verdict(run, is_repeated=True) for run in unconfirmed}
+            for run in unconfirmed:
+                decide(run, is_repeated=True)
         return [verdict for run in runs if (verdict := found[run])]
 
     def shortest_failing(self, runs: Sequence[Run]) -> tuple[int, StepsVerdict] | None:
