@@ -221,7 +221,7 @@ ReceiveProposal(p, q) ==
 Numbered(p, id, number) ==
     {IF m.id = id THEN [m EXCEPT !.time.number = number] ELSE m : m \in received[p]}
 
-(* p gives its message m the final number `number`: the second phase.       *)
+(* p gives the message m the final number `number`: the second phase.       *)
 Order(p, m) ==
     /\ p \notin crashed
     /\ ~ Frozen(p)

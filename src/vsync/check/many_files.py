@@ -23,8 +23,9 @@ from vsync.check.runs import LogFile, Run, doubts_of, folder_of, name_of, runs_a
 from vsync.check.wording import listed
 from vsync.errors import InputError
 from vsync.files.folders import files_below, matching
+from vsync.files.shell import command
 from vsync.files.whole_files import is_private, whole_file
-from vsync.outputs import check_merged_trace
+from vsync.outputs import check_merged_trace, trace_of
 from vsync.traces.concatenated import may_have_several, parted
 from vsync.traces.files import (
     candidates_in,
@@ -121,7 +122,8 @@ def one_trace(word: str) -> Iterator[tuple[Path, list[Path]]]:
     """Yield a trace that can be read twice, and the files that it is made of. The logs in a folder are merged.
 
     Raises:
-        InputError: If a folder has no trace, or several runs, or a trace that was left out because of its name.
+        InputError: If a folder has no trace, several runs or an invalid log, or if a trace was left out because of
+            its name.
     """
     if not Path(word).is_dir():
         with rereadable(word) as path:
@@ -131,17 +133,45 @@ def one_trace(word: str) -> Iterator[tuple[Path, list[Path]]]:
         sources = [path for _, path in files]
         for skipped in skipped_traces([word], sources):
             raise InputError(f"{skipped.file}: {skipped.error}")
-        run, *others = runs_among(find_logs(files, Path(scratch)))
+        logs = find_logs(files, Path(scratch))
+        run, *others = runs_among(logs)
         if others:
-            raise InputError(
-                f"{word} has {len(others) + 1} runs, which `vsync check` lists: name one trace, or merge the logs of "
-                "one run with `vsync check --merge -o run.jsonl`"
-            )
+            for log in logs:  # an invalid one would count as a run of its own
+                if log.stands_alone and (error := _check_one(log.name, log.path, CheckOptions()).error):
+                    raise InputError(error if log.name in error else f"{log.name}: {error}")
+            raise InputError(f"{word} has {len(others) + 1} runs. {_how_to_choose(word, run)}")
         path = run[0].path
         if run[1:]:
             path = Path(scratch, "run.jsonl")
             join([(log.name, log.path) for log in run], path, origins=True)
         yield path, sources
+
+
+def _how_to_choose(folder: str, first: Run) -> str:
+    """Return the commands that list the runs in a folder, and that draw the first of them."""
+    listing = f"`{command('vsync', 'check', folder)}` checks them all"
+    if not all(log.name == str(log.path) for log in first):
+        return f"{listing}. To draw one, put it into a file of its own"
+    if len(first) == 1:
+        return f"{listing}, and `{command('vsync', 'show', first[0].name)}` draws the first"
+    merge = command("vsync", "check", "--merge", *(log.name for log in first), "-o", "run.jsonl")
+    return f"{listing}, and `{merge}` writes the first as one trace"
+
+
+def _has_conform_steps(path: Path) -> bool:
+    """Return whether this is the file of packets that `vsync conform` saves beside a trace. It is no trace itself."""
+    return path.name == "steps.jsonl" and trace_of("vsync conform")(path.with_name("run.jsonl"))
+
+
+def _how_to_get_a_trace(folder: Path) -> str:
+    """Return the advice for a folder that has no traces."""
+    draw = command("vsync", "replay", folder, "--page", "run.html")
+    if files_below(folder, "*.recording*", hidden=True):
+        write = command("vsync", "replay", folder, "-o", "run.jsonl")
+        return f". For its recordings, `{write}` writes one, and `{draw}` draws them"
+    if files_below(folder, "*.journal*", hidden=True):
+        return f". To draw its journals, run `{draw}`"
+    return ": convert raw logs with `vsync import`"
 
 
 def _expand(word: str, of_histories: bool, with_steps: bool) -> list[Path]:
@@ -152,12 +182,8 @@ def _expand(word: str, of_histories: bool, with_steps: bool) -> list[Path]:
         problem = "there are no files in this directory"
     elif path.is_dir():
         logs = (each for each in candidates_in(path) if is_trace(each) or (with_steps and has_node_steps(each)))
-        found = without_copies(logs)
-        problem = "there are no traces (.jsonl) in this directory"
-        if files_below(path, "*.recording*", hidden=True):
-            problem += ". For its recordings, `vsync replay -o FILE` writes one"
-        else:
-            problem += ": convert raw logs with `vsync import`"
+        found = without_copies(each for each in logs if not _has_conform_steps(each))
+        problem = "" if found else f"there are no traces (.jsonl) in this directory{_how_to_get_a_trace(path)}"
     elif not path.exists() and glob.has_magic(word):
         found = [*filter(is_file_or_broken_link, matching(word))]
         problem = "no file matches this pattern"

@@ -14,16 +14,17 @@ from vsync.check.explanations.explain import Explanation, explanations
 from vsync.check.file_check import FileCheck
 from vsync.check.narration import sentence_of
 from vsync.check.show.model import Model
-from vsync.check.show.page import Sheet, as_page
+from vsync.check.show.page import Section, Sheet, as_page
 from vsync.check.show.parts.outline import Outline
-from vsync.conform.levels import LOG, Settings
+from vsync.conform.application import RULES
+from vsync.conform.levels import LOG, LOG_RULES, Settings
 from vsync.conform.log.rules import first_violation
 from vsync.conform.log.timeline import timeline
 from vsync.conform.moves import Burst, Join, Multicast, Scenario, Suspect, Until, Wait
 from vsync.conform.packets import OtherRun, mechanism_of
 from vsync.conform.protocol import LOG_VERSION, PROTOCOL, VERSION, Packet, encode
 from vsync.conform.repeatability import output_line
-from vsync.conform.results import SAVED_VERSION, RunResult, trace_file
+from vsync.conform.results import PROCESS_RULES, SAVED_VERSION, RunResult, trace_file
 from vsync.conform.run import Made
 from vsync.errors import InputError
 from vsync.outputs import beginning_with, check_unnamed, trace_of, write_unnamed
@@ -215,4 +216,11 @@ def _model(loaded: FileCheck, steps: Iterable[bytes], found: Sequence[Explanatio
 def _picture(result: RunResult) -> str:
     model, found = model_of(result, is_for_picture=True), explained(result)
     verdict = f"{result.failure.rule}: {result.failure.sentence}." if result.failure else "No guarantee is violated."
-    return as_page([Sheet(name="the group", model=model, opens_at_end=bool(result.failure))], TRACE, verdict, found)
+    sections = []
+    if (failure := result.failure) and not found:  # as for a lack of progress, which no event shows
+        rule = (RULES | LOG_RULES | PROCESS_RULES).get(failure.rule, "")
+        sections.append(Section(f"{failure.rule} is broken", [rule, f"However, {failure.sentence}.", *failure.details]))
+    if result.made:
+        sections.append(Section("The requests and faults", [line.lstrip() for line in told_moves(result)]))
+    sheet = Sheet(name="the group", model=model, opens_at_end=bool(failure))
+    return as_page([sheet], TRACE, verdict, found, sections=sections)

@@ -1,5 +1,6 @@
 """The page of a run has its packets, whether it is written with the run or by `vsync show --packets`."""
 
+import html
 import re
 from pathlib import Path
 
@@ -37,7 +38,11 @@ def test_the_label_of_a_packet_begins_with_its_type():
 
 def test_a_run_without_progress_does_not_look_fine(vsync, program):
     command = program(('self.tell("multicast_ok", message=message)', "return"))
-    save(run_scenario(command, Settings(level="fifo"), Scenario(2, (Multicast("n1"),))), "run")
+    run = run_scenario(command, Settings(level="fifo"), Scenario(2, (Multicast("n1"),)))
+    page = html.unescape(save(run, "run")["picture"].read_text(encoding="utf-8"))
+    assert run.failure.details
+    for line in run.failure.details:
+        assert line in page
     assert vsync("show", "run/run.jsonl") == 1
     assert "MulticastLiveness is broken" in vsync.out
 
@@ -49,3 +54,11 @@ def test_a_run_is_drawn_even_if_its_profile_renumbers_the_views(program):
     run = run_scenario(program((request, keeps_the_number)), settings, Scenario(3, (Crash("n3"),)))
     assert run.failure
     assert save(sliced(run), "run")["picture"].exists()
+
+
+def test_the_folder_of_a_failing_run_is_one_run_and_its_pages_name_the_fault(vsync, program):
+    scenario = Scenario(3, (Delay("n1", "n3", 10), Multicast("n1"), Wait(1), Multicast("n2")))
+    save(sliced(run_scenario(program(), Settings(level="causal"), scenario)), "failure")
+    assert vsync("show", "failure") == 1
+    for page in ("failure/run.html", "failure.html"):
+        assert "packets from n1 to n3 are held back for 10 ms" in Path(page).read_text(encoding="utf-8")

@@ -152,6 +152,9 @@ class _Rows:
     def delivered(self, state: ProcessState) -> None:
         self._caption("delivered")
         if self._model.names.by_node and state.delivered:  # a call with its arguments is too long for a chip
+            if state.deliveries > 1 or self._model.is_selection:
+                count = "…" if self._model.is_selection else f"{state.deliveries:,} messages"
+                self.parts.append(text_at(INDENT, self.y + 18, cut(f"{count}, the last:", self._room, SMALL), "small"))
             self.y += ROW
             classes = f"bold f{self._model.colour_of(last := state.delivered[-1])}"
             for line in wrapped(last, self._width - 2 * PADDING, NORMAL, bold=True, lines_max=3):

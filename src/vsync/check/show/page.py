@@ -7,7 +7,7 @@ import json
 import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 import attrs
 
@@ -36,11 +36,20 @@ class Sheet:
     """Whether the run ends with a failure that its events may not show, as that of an application or a model does."""
     opens_at: int | None = None
     """The step that the reader has asked for, if any."""
+    linked_step: int | None = None
+    """The number of a step, from 1. Where the verdict names it, that is a link to it."""
 
     def draws(self, line: int) -> bool:
         """Says whether the event on a line is in one of its steps."""
         step = self.model.step_of.get(line)
         return step is not None and (not self.steps or step in self.steps)
+
+
+class Section(NamedTuple):
+    """A part of the text beside the run. Its lines keep their indentation."""
+
+    title: str
+    lines: Sequence[str]
 
 
 def viewer_style() -> str:
@@ -54,9 +63,11 @@ def as_page(
     verdict: str,
     explanations: Sequence[Explanation] = (),
     failure: Failure | None = None,
+    *,
+    sections: Sequence[Section] = (),
 ) -> str:
     """Returns the page, which opens with the first of the sheets."""
-    return "".join(page_in_pieces(sheets, title, verdict, explanations, failure))
+    return "".join(page_in_pieces(sheets, title, verdict, explanations, failure, sections=sections))
 
 
 def page_in_pieces(
@@ -66,6 +77,7 @@ def page_in_pieces(
     explanations: Sequence[Explanation],
     failure: Failure | None,
     *,
+    sections: Sequence[Section] = (),
     head: str = "",
 ) -> Iterator[str]:
     """Yields the text of the page while it is drawn, so that a long one need not be in memory."""
@@ -73,19 +85,20 @@ def page_in_pieces(
     if len(sheets) > 1:
         options = "".join(f"<option>{escape(sheet.name)}</option>" for sheet in sheets)
         chooser = f'<label>Group <select id="group">{options}</select></label>'
-    legend_state = "" if explanations or failure else " open"
+    legend_state = "" if explanations or failure or sections else " open"
     yield "\n".join(
         (
             '<!DOCTYPE html>\n<html lang="en"><head><meta charset="utf-8">',
             f'<meta name="viewport" content="width=device-width, initial-scale=1">{head}',
             f"<title>{escape(title)}</title><style>{viewer_style()}{_asset('page.css')}</style></head><body>",
-            f"<header><h1>{escape(title)}</h1><p>{_with_code(verdict)}</p>{chooser}",
+            f"<header><h1>{escape(title)}</h1><p>{_with_link(_with_code(verdict), sheets[0])}</p>{chooser}",
             '<button id="dark" aria-pressed="false">Dark</button></header>',
             "<noscript>This page needs JavaScript. A picture does not: vsync show -o FILE.svg</noscript>",
             '<main><div id="run"></div><aside>',
             _divergence(failure.divergence, sheets[0]) if failure and failure.divergence else "",
             _failure(failure) if failure else "",
             *(_contradiction(each, sheets[0], numbered=each is explanations[0]) for each in explanations),
+            *map(_section, sections),
             '<p id="note"></p>',
             _about_the_step(sheets[0].model),
             # Beside a run that breaks them, the rules of the correct protocols would mislead.
@@ -108,6 +121,20 @@ def _asset(name: str) -> str:
 def _with_code(text: str) -> str:
     """Returns a text as HTML, with what it has in backticks as code."""
     return re.sub(r"`([^`]+)`", r"<code>\1</code>", escape(text))
+
+
+def _with_link(verdict: str, sheet: Sheet) -> str:
+    """Returns the HTML of a verdict, with its last mention of the `linked_step` as a link."""
+    number = sheet.linked_step
+    before, mention, after = verdict.rpartition(f"step {number}")
+    if number is None or not mention or number > len(sheet.model.steps):
+        return verdict
+    return f'{before}<a href="#step-{number}" data-step-index="{number - 1}">{mention}</a>{after}'
+
+
+def _section(section: Section) -> str:
+    lines = "".join(f"<p>{escape(line)}</p>" for line in section.lines)
+    return f'<section class="lines"><h2>{escape(section.title)}</h2>{lines}</section>'
 
 
 def _data(sheet: Sheet) -> Iterator[str]:

@@ -4,8 +4,8 @@ A stage shows the state of each process at one step, and a space-time diagram th
 guarantee, the events of the violation are marked and explained. A page has the whole run. Of a long one, an SVG file
 has only the part around the violation, or else the beginning. `--from`, `--to` and `--around` choose another part.
 
-JSON: `file`, `output`, `group` (the one that is shown first, null for all), `groups` (the names of all that are drawn),
-`events` (how many the first diagram has), `explanations` (as in `vsync explain`).
+JSON: `file`, `output`, `group` (the name of the one that is shown first, null for all), `groups` (the names of all that
+are drawn), `events` (how many the first diagram has), `explanations` (as in `vsync explain`).
 
 Spec: VSProperties, VSGroups.
 """
@@ -39,7 +39,7 @@ from vsync.check.show.flushes import Flush, flushes_in
 from vsync.check.show.mechanism import Mechanism
 from vsync.check.show.model import Model, StepIndex
 from vsync.check.show.naming import group_names, named, names_in
-from vsync.check.show.page import OF_A_TRACE, Sheet, page_in_pieces
+from vsync.check.show.page import OF_A_TRACE, Section, Sheet, page_in_pieces
 from vsync.check.show.parts.excerpt import Excerpt, models_of
 from vsync.check.show.parts.groups import ByGroup
 from vsync.check.show.parts.outline import Outline
@@ -102,6 +102,8 @@ ONLY_EVENTS = (
     "Its trace has only the service events, and lacks the other steps of the model; "
     "vsync models --counterexamples writes a page with all."
 )
+_TRACE_SUFFIX = re.compile(r"(?<=.)\.jsonl?(\.(gz|zst|bz2|xz))?$", re.IGNORECASE)
+"""What a page's name leaves out. Any other suffix stays, since it may tell two runs apart, as in run.2 and run.3."""
 _is_of_a_trace = beginning_with(rb"(?s).{0,200}" + re.escape(OF_A_TRACE.encode()))
 
 
@@ -234,6 +236,8 @@ def run(
     elif is_itf and not check_result.counts.views and code is Exit.NOT_CHECKED:
         code = Exit.HOLDS  # it has only variables, so its status is its verdict
     verdict = f"The application fails. {failure.error}." if failure else _verdict(check_result)
+    if arguments.group and not (failure or check_result.accepted):
+        verdict = _violations_seen_from(groups[0], check_result, shown_run.names)
     if rule and check_result.accepted:
         verdict = rule
     if of_model:
@@ -262,7 +266,9 @@ def run(
             each.as_sheet(opens_at_end=bool(failure or rule or of_model), around=part.around) for each in pictures
         ]
         heading = f"{verdict} {others.capitalize()}." if others and left_out else verdict
-        text = page_in_pieces(sheets, name, heading, explained, failure, head=OF_A_TRACE)
+        text = page_in_pieces(
+            sheets, name, heading, explained, failure, sections=_moves_of(loaded.header, name), head=OF_A_TRACE
+        )
     _write(output, text, sources or files)
     shown = first.model.index.events_in(first.model.places[step] for step in first.steps)
     total = len(first.model.step_of if timeline else whole.lines)
@@ -287,8 +293,8 @@ def run(
     fields = {
         "file": str(arguments.file),
         "output": str(output),
-        "group": groups[0],
-        "groups": [group for group in groups if group is not None],
+        "group": groups[0] and shown_run.names.of(groups[0]),
+        "groups": [shown_run.names.of(group) for group in groups if group is not None],
         "events": shown,
         "explanations": [attrs.asdict(each) for each in found],
     }
@@ -375,7 +381,7 @@ def _output(arguments: argparse.Namespace) -> tuple[Path | str, Path | None]:
         raise InputError("--around cannot be combined with --from or --to")
     if arguments.file == STANDARD_STREAM:
         raise InputError("this command cannot read standard input. Save the trace to a file first.")
-    output = arguments.output or f"{Path(_name_of(arguments.file).removesuffix('.gz').removesuffix('.zst')).stem}.html"
+    output = arguments.output or f"{_TRACE_SUFFIX.sub('', _name_of(arguments.file))}.html"
     if output != STANDARD_STREAM and not str(output).endswith((".html", ".htm", ".svg")):
         raise InputError(f"{output}: the name of the output must end in .html or .svg")
     fuller = None
@@ -572,6 +578,33 @@ def _broken_rule(header: Header) -> str:
 
     rules = RULES | LOG_RULES | PROCESS_RULES
     return f"{name} is broken. {rules[name]}" if (name := str(run.get("failure"))) in rules else ""
+
+
+def _violations_seen_from(group: str | None, check_result: CheckResult, names: Names) -> str:
+    """Return the verdict for the page of one group. It must not blame that group for the violations in others."""
+    here: dict[str, None] = {}
+    elsewhere: dict[str, None] = {}
+    for each in check_result.violations:
+        if each.group in (group, DEFAULT_GROUP):  # the latter is for all groups together
+            here[each.guarantee] = None
+        else:
+            elsewhere[f"{each.guarantee} in {names.of_group(each.group)}"] = None
+    sentences = [f"Violated: {', '.join(here)}."] if here else []
+    sentences += [f"Violated in another group: {', '.join(elsewhere)}."] if elsewhere else []
+    return " ".join(sentences)
+
+
+def _moves_of(header: Header, name: str) -> list[Section]:
+    """Return the requests and faults of a run of `vsync conform`, which its events do not show."""
+    if CONFORM not in header.configuration:
+        return []
+    from vsync.conform.evidence import recorded_in
+
+    try:
+        moves = recorded_in(header, name).scenario.moves
+    except InputError:  # its events can be drawn all the same
+        return []
+    return [Section("The requests and faults", [*map(str, moves)])] if moves else []
 
 
 def _verdict(check_result: CheckResult) -> str:

@@ -58,7 +58,8 @@ def page_of(
     found = [attrs.evolve(e, because=tuple(map(cited, e.because)), however=cited(e.however)) for e in found]
     argument = () if found else (conclusion.stated, *conclusion.argument)
     note = " ".join((*argument, bounds)).strip()
-    sheet = Sheet(name=title, model=model, note=note, opens_at_end=True)
+    planted = next((step.state for step in story.steps if step.forbidden), None)
+    sheet = Sheet(name=title, model=model, note=note, opens_at_end=True, linked_step=planted)
     return as_page([sheet], title, f"{introduction} {conclusion.finding} {story.cause}".strip(), found)
 
 
@@ -72,7 +73,9 @@ def _with_held_back(mechanism: Mechanism, run: Counterexample) -> Mechanism:
         delivered |= {(e["process"], run.names.of(e["message"])) for e in events if e["event"] == "deliver"}
         insides = dict(move.insides)
         for p in insides if "received" in state else ():
-            received = multicast & {*map(run.names.of, _multicasts(state["received"][p]))}
+            # A process also holds the messages that are only for others, so that it can forward them in a flush.
+            for_it = (m for m in state["received"][p] if "to" not in m or p in m["to"])
+            received = multicast & {*map(run.names.of, _multicasts(for_it))}
             waiting = tuple(Waiting(message=name) for name in sorted(received) if (p, name) not in delivered)
             insides[p] = attrs.evolve(insides[p], waiting=waiting)
         moves.append(attrs.evolve(move, insides=insides))

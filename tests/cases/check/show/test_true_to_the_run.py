@@ -177,7 +177,8 @@ def test_a_group_that_is_created_again_has_a_name_of_its_own(vsync, tmp_path: Pa
     trace = written(tmp_path, *(install("p", group) | {"group_name": "bank"} for group in "gh"))
     trace.write_text(trace.read_text().replace('"version": 1', '"version": 1, "source": "vsync node"'))
     vsync("show", trace, "--group", "bank (2)", "-o", tmp_path / "run.html", "--json")
-    assert vsync.json["group"] == "h"
+    assert vsync.json["group"] == "bank (2)"
+    assert vsync.json["groups"] == ["bank (2)"]
 
 
 def test_a_run_without_groups_is_drawn_whole(vsync, tmp_path: Path) -> None:
@@ -237,3 +238,24 @@ def test_a_notebook_refuses_an_unknown_group(tmp_path: Path) -> None:
     """It would draw each member as "not a member"."""
     with pytest.raises(InputError, match="no group typo"):
         Trace(trace_of(tmp_path, installs(1, "AB")), group="typo")
+
+
+def test_the_card_of_a_node_counts_its_deliveries(vsync, tmp_path: Path) -> None:
+    """It has room only for the last message, whose name is no count."""
+    events = installs(1, ["1.1.1"])
+    for message in "abc":
+        events += [{"event": kind, "process": "1.1.1", "message": message} for kind in ("multicast", "deliver")]
+    playback, _ = page_of(vsync, trace_of(tmp_path, events, "vsync node"))
+    assert "delivered 3 messages, the last: m3" in cards_at(playback)["n1"]
+
+
+@pytest.mark.parametrize(
+    ("group", "verdict"),
+    [("orders", "Violated: NoDuplication."), ("billing", "Violated in another group: NoDuplication in group orders.")],
+)
+def test_the_page_of_a_group_does_not_blame_it_for_another(vsync, tmp_path: Path, group: str, verdict: str) -> None:
+    events = [installs(1, "A")[0] | {"group": name} for name in ("billing", "orders")]
+    kinds = "multicast", "deliver", "deliver"
+    events += [{"event": kind, "process": "A", "message": "m", "group": "orders"} for kind in kinds]
+    assert vsync("show", trace_of(tmp_path, events), "--group", group, "-o", tmp_path / "run.html") == 1
+    assert f"group {group}</h1><p>{verdict}</p>" in (tmp_path / "run.html").read_text(encoding="utf-8")

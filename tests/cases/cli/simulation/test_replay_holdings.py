@@ -161,11 +161,10 @@ def test_they_do_in_the_trace_of_a_node(vsync):
 
 
 def test_check_and_show_take_the_folder_and_call_the_group_by_its_name(vsync):
-    """JSON keeps the identifier."""
     assert vsync("check", "logs", "--views") == 0
     assert "bank 4" in vsync.out
     assert vsync("show", "logs", "--group", "bank", "--json") == 0
-    assert vsync.json["group"].startswith("g")
+    assert vsync.json["group"] == "bank"
     assert all(f"n{node}" in Path("logs.html").read_text() for node in "123")
 
 

@@ -114,7 +114,7 @@ def test_stepping_stopping_and_drawing(vsync, logs, tmp_path) -> None:
     assert page.exists()
     for wrong in logs, logs / "site-1.1.recording":
         assert vsync("check", wrong) == 2
-        assert "vsync replay -o" in " ".join((vsync.out + vsync.err).split())
+        assert f"vsync replay {f'{logs} ' if wrong == logs else ''}-o" in " ".join((vsync.out + vsync.err).split())
     assert vsync("replay", logs, "--until", "dances") == 2
     assert vsync("replay", trace) == 2
     assert vsync.out == ""

@@ -127,7 +127,7 @@ def test_a_wrong_packet_is_traced_to_the_step_that_sent_it() -> None:
     assert instead == (
         f"But its `number` is wrong: the trace has 99, where the specification has {order['variables']['clock']}."
     )
-    assert f"was sent at a.log:{run.index(order) + 2}: 2.1 gives its message " in sender
+    assert f"was sent at a.log:{run.index(order) + 2}: 2.1 gives the message " in sender
     assert method == "Python: vsync.protocols.abcast.AbcastMachine.order (sends the packet)"
 
 

@@ -25,6 +25,12 @@ for (const link of document.querySelectorAll("a[data-line]")) {
     viewer.go(viewer.playback.marked[link.dataset.line] ?? viewer.at);
   };
 }
+for (const link of document.querySelectorAll("a[data-step-index]")) {
+  link.onclick = click => {
+    click.preventDefault();
+    viewer.go(Number(link.dataset.stepIndex));
+  };
+}
 const openChosen = () => byId("group") && byId("group").selectedIndex !== sheetShown && openSheet(byId("group").selectedIndex);
 byId("group")?.addEventListener("change", openChosen);
 // When the reader comes Back, the browser restores the choice after this script has run, and sends no event for that.
