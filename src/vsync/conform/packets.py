@@ -17,7 +17,7 @@ from typing import Any, Final
 import attrs
 import msgspec
 
-from vsync.check.show.mechanism import Fate, Inside, Mechanism, Move, Note, Packet, Waiting
+from vsync.check.show.mechanism import Entry, Fate, Inside, Mechanism, Move, Note, Packet, Waiting
 from vsync.conform.log.events import listed
 from vsync.conform.network import LATENCY_MS
 from vsync.conform.protocol import HARNESS, View, top_level_type
@@ -282,11 +282,17 @@ class _Reader:
                 text = f"gets from itself: {step.label}"
                 self._steps[k] = Note(process=step.to, text=text, details=(f"at {step.due_ms} ms",))
 
+    def _leads_to(self, entry: Entry, following: Entry) -> bool:
+        """Whether the following entry is an event that this one may have caused."""
+        if not isinstance(following, int):
+            return False
+        return not isinstance(entry, Note) or entry.process == self._record.at_line[following].process
+
     def thin_out(self) -> None:
         """Count endless retransmissions instead of drawing them, and leave out timers that have no visible effect."""
         self._remove_packets_without_link()
         steps, drawn = self._steps, [k for k, step in enumerate(self._steps) if step is not None]
-        causes = {k for k, following in pairwise(drawn) if isinstance(steps[following], int)}
+        causes = {k for k, following in pairwise(drawn) if self._leads_to(steps[k], steps[following])}
         kept, more = defaultdict[tuple[str, str, str, Fate], list[Packet]](list), Counter[Packet]()
         room, beyond = PACKETS_MAX, Counter[str]()
         for k in drawn:

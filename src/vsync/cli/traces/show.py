@@ -237,7 +237,7 @@ def run(
         code = Exit.HOLDS  # it has only variables, so its status is its verdict
     verdict = f"The application fails. {failure.error}." if failure else _verdict(check_result)
     if arguments.group and not (failure or check_result.accepted):
-        verdict = _violations_seen_from(groups[0], check_result, shown_run.names)
+        verdict = _violations_seen_from(groups[0], check_result, by_group, shown_run.names)
     if rule and check_result.accepted:
         verdict = rule
     if of_model:
@@ -580,15 +580,18 @@ def _broken_rule(header: Header) -> str:
     return f"{name} is broken. {rules[name]}" if (name := str(run.get("failure"))) in rules else ""
 
 
-def _violations_seen_from(group: str | None, check_result: CheckResult, names: Names) -> str:
+def _violations_seen_from(group: str | None, check_result: CheckResult, by_group: ByGroup, names: Names) -> str:
     """Return the verdict for the page of one group. It must not blame that group for the violations in others."""
     here: dict[str, None] = {}
     elsewhere: dict[str, None] = {}
     for each in check_result.violations:
-        if each.group in (group, DEFAULT_GROUP):  # the latter is for all groups together
+        involved = [each.group]
+        if not each.group:  # the guarantee is about all groups together, so its events tell which have broken it
+            involved = [name for name in by_group.names if not {*each.lines}.isdisjoint(by_group.lines_of(name))]
+        if group in involved or not involved:
             here[each.guarantee] = None
         else:
-            elsewhere[f"{each.guarantee} in {names.of_group(each.group)}"] = None
+            elsewhere[f"{each.guarantee} in {' and '.join(map(names.of_group, involved))}"] = None
     sentences = [f"Violated: {', '.join(here)}."] if here else []
     sentences += [f"Violated in another group: {', '.join(elsewhere)}."] if elsewhere else []
     return " ".join(sentences)
