@@ -12,8 +12,9 @@ from itertools import count
 import pytest
 
 from support import effort
+from support.paths import DATA
 from vsync import Excluded, StateLost, tools
-from vsync.testing import block, simulate
+from vsync.testing import block, replay, simulate
 from vsync.tools.members.interface.level import LEVEL
 from vsync.tools.members.prefetch import RECORD_BYTES
 
@@ -443,3 +444,25 @@ def test_a_member_joins_a_saturated_service_whose_updates_raise():
 
     simulate(main, nodes=CLIENT, seconds=5, unread_bytes_max=1 << 16)
     assert finished == {1, 2, 3, CLIENT}
+
+
+async def recalled(node):
+    """The update 1 raises only at node 2. Return the errors that have ended this node's blocks, and its last copy."""
+    n, errors = node.number, []
+    await asyncio.sleep([0.1, 0.5, 1.5][n - 1])
+    while True:
+        item = tools.Replicated(service := tools.Service(node, "s"), "numbers", lambda: Numbers(n))
+        try:
+            async with service:
+                if n == 1:
+                    await asyncio.sleep(1)
+                    await item.send((1, [2]))
+                await asyncio.sleep(3)
+                return errors, item.data.values
+        except Excluded as error:
+            errors.append(type(error))
+
+
+def test_the_journal_of_a_joiner_that_0_15_has_recalled_replays():
+    """It is that of node 3. Node 2 was paused until node 1 had given its state to node 3, and had crashed."""
+    assert replay(recalled, DATA / "0.15.0" / "recalled.journal.gz") == ([Excluded], [])
