@@ -26,8 +26,9 @@ from vsync.cli.terminal import Terminal
 from vsync.jobs.interrupts import deferred_signals, deliver_deferred
 
 DESCRIPTION = (
-    "Prove agreement on views, virtual synchrony, the orders of CBCAST, ABCAST and GBCAST, state transfer and "
-    "durability with z3, for any size. --list says what each proof assumes. If installed, cvc5 confirms the answers."
+    "Prove agreement on views, virtual synchrony, the orders of CBCAST, ABCAST and GBCAST, state transfer, "
+    "durability and leases with z3, for any size. --list says what each proof assumes. If installed, cvc5 confirms the "
+    "answers."
 )
 EXAMPLES = ("vsync dev prove total_order", "vsync dev prove --planted total_order")
 EXIT_CODES = {

@@ -5,10 +5,10 @@ initially, if every action preserves them, and if they imply the guarantees. Beg
 written, and then read `site_views`, whose actions are in `site_views_actions`.
 
 - The proofs: `proofs` lists them, with what they take on trust and what they leave out. `site_views` is about agreement
-  on views, the subpackages `multicasts` and `groups` about these, `state_transfer` about joiners, and `durability`
-  about logged services. The actions of the last two are in `state_transfer_actions` and `durability_actions`.
-  `sorts` has the sorts that proofs share. `chain` lets a proof work on a part of a system, and assume what earlier
-  proofs have established.
+  on views, the subpackages `multicasts` and `groups` about these, `state_transfer` about joiners, `durability`
+  about logged services, and `lease` about leases. The actions of the last three are in `state_transfer_actions`,
+  `durability_actions` and `lease_actions`. `sorts` has the sorts that proofs share. `chain` lets a proof work on a
+  part of a system, and assume what earlier proofs have established.
 - Checking a proof: `questions` lists what the solver must answer, and `induction` asks z3, within the bounds of
   `effort`. If a question fails, `small` helps to find a counterexample with few elements, and `picture` describes it.
 - Second opinions: `second_solver` asks cvc5 the same questions. `tla` writes a transition system as a TLA+ module, and

@@ -19,7 +19,7 @@ from z3 import Not
 from vsync.jobs.interrupts import deferred_signals, deliver_deferred
 from vsync.modelcheck.proofs.effort import EASY, HARD, QUICK, Effort
 from vsync.modelcheck.proofs.language import Formula, Proof
-from vsync.modelcheck.proofs.picture import Picture, draw
+from vsync.modelcheck.proofs.picture import Picture, draw, draw_numbers
 from vsync.modelcheck.proofs.questions import Kind, Question, questions, questions_of_vacuity
 from vsync.modelcheck.proofs.second_solver import Opinion, second_opinion
 from vsync.modelcheck.proofs.small import constants_of, small_sorts
@@ -127,7 +127,8 @@ def refute(proof: Proof, bug: str, *, effort: int = 1, timeout_seconds: float | 
     bound = Effort(times=effort, timeout_seconds=timeout_seconds)
     if where is not None:
         proof = attrs.evolve(proof, actions=[action for action in proof.actions if action.name == where])
-    asked = [q for q in questions(proof) if q.kind is not Kind.ASSUMPTION and (where is None or q.action is not None)]
+    about_states = [q for q in questions(proof) if q.kind not in (Kind.ASSUMPTION, Kind.ARITHMETIC)]
+    asked = [q for q in about_states if where is None or q.action is not None]
     doubtful = [q for q in asked if not q.trivial and _decide(q, bound.renewed(), QUICK)[0] != z3.unsat]
     for sizes in _sizes(proof):
         for question in doubtful:
@@ -159,12 +160,15 @@ def _answer(proof: Proof, question: Question, bound: Effort, *, confirm: bool = 
     satisfiable = question.kind is Kind.VACUITY
     if not satisfiable and question.trivial:
         result = _Result(ProofVerdict.HOLDS)
+    elif question.kind is Kind.ARITHMETIC:
+        result = _calculated(question, bound)
     else:
         result = (_taken if satisfiable else _proved)(question.within or proof, question, bound)
     opinion = None
     if confirm and result.formulas:
+        has_integers = question.kind is Kind.ARITHMETIC
         opinions = {
-            second_opinion(case, satisfiable=satisfiable, effort=bound.times)
+            second_opinion(case, satisfiable=satisfiable, has_integers=has_integers, effort=bound.times)
             for case in _cases(question, result.formulas)
         }
         opinion = next(
@@ -203,6 +207,18 @@ def _proved(proof: Proof, question: Question, bound: Effort) -> _Result:
             if picture := _within(proof, question, sizes, bound):
                 return _Result(ProofVerdict.REFUTED, _shrunk(proof, question, sizes, picture, bound))
     return _Result(ProofVerdict.REFUTED if found == z3.sat else ProofVerdict.UNKNOWN)
+
+
+def _calculated(question: Question, bound: Effort) -> _Result:
+    """Returns whether a lemma of arithmetic holds, and otherwise numbers for which it is false."""
+    found, formulas = _decide(question, bound, (*EASY, *HARD))
+    if found == z3.unsat:
+        return _Result(ProofVerdict.HOLDS, formulas=formulas)
+    if found == z3.unknown:
+        return _Result(ProofVerdict.UNKNOWN)
+    model = bound.model(formulas)
+    picture = draw_numbers(model, question.invariant) if isinstance(model, z3.ModelRef) else None
+    return _Result(ProofVerdict.REFUTED, picture)
 
 
 def _taken(proof: Proof, question: Question, bound: Effort) -> _Result:

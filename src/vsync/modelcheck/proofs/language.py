@@ -27,6 +27,7 @@ from z3 import And, Not, Or
 __all__ = [
     "Action",
     "Acyclic",
+    "Arithmetic",
     "Assumption",
     "Change",
     "Constant",
@@ -346,6 +347,19 @@ class Invariant:
 
 
 @attrs.frozen(eq=False)
+class Arithmetic:
+    """A lemma about integers, which must hold for all values of the constants in its formula.
+
+    The relations of a proof have no numbers. If a relation stands for an inequality of the specification, such lemmas
+    show that the actions change the relation correctly, however large the numbers are. The formula has no quantifiers.
+    """
+
+    name: str
+    sentence: str
+    formula: Formula
+
+
+@attrs.frozen(eq=False)
 class Assumption:
     """A formula that a proof takes for granted in every state, and the earlier proof `by` which it holds.
 
@@ -399,6 +413,7 @@ class Proof:
     actions: Sequence[Action]
     invariants: Sequence[Invariant]
     lemmas: Sequence[Invariant] = ()
+    arithmetic: Sequence[Arithmetic] = ()
     guarantees: Sequence[Invariant]
     planted: Mapping[str, "Action | str"]
     small: Sequence[tuple[int, ...]] = ()

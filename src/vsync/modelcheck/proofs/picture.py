@@ -10,7 +10,7 @@ import z3
 from vsync.modelcheck.proofs.language import Action, Formula, Function, Invariant, Proof, Sort, State, Term
 from vsync.modelcheck.proofs.small import Small
 
-__all__ = ["Picture", "draw"]
+__all__ = ["Picture", "draw", "draw_numbers"]
 
 
 @attrs.frozen(kw_only=True)
@@ -63,6 +63,21 @@ def draw(
         changes={n: c for n, now in afterwards.items() if (c := _changes(holds[n], now))},
         broken=invariant.name,
         sentence=invariant.sentence,
+    )
+
+
+def draw_numbers(model: z3.ModelRef, lemma: Invariant | None) -> Picture:
+    """Returns the picture of a counterexample to a lemma of arithmetic, which shows the value of each integer."""
+    assert lemma is not None, "a counterexample breaks something"
+    values = {constant.name(): [str(model[constant])] for constant in model.decls()}
+    return Picture(
+        elements=dict(sorted(values.items())),
+        holds={},
+        action=None,
+        arguments={},
+        changes={},
+        broken=lemma.name,
+        sentence=lemma.sentence,
     )
 
 

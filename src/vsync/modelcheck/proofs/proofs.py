@@ -3,7 +3,7 @@
 Spec: `spec/checks/proofs/Theorems.tla`, `spec/checks/proofs/PR*.tla`.
 """
 
-from vsync.modelcheck.proofs import durability, site_views, state_transfer
+from vsync.modelcheck.proofs import durability, lease, site_views, state_transfer
 from vsync.modelcheck.proofs.chain import without_ghosts
 from vsync.modelcheck.proofs.groups import directories, failure_order, group_synchrony, group_views, informed, welcomes
 from vsync.modelcheck.proofs.groups import system as groups
@@ -24,7 +24,7 @@ PROOFS: dict[str, Proof] = {
     for module in (
         *(site_views, flush, causal_order, virtual_synchrony, numbering, same_numbers, total_order, service),
         *(informed, directories, group_views, group_synchrony, welcomes, failure_order),
-        *(state_transfer, durability),
+        *(state_transfer, durability, lease),
     )
 }
 
@@ -46,7 +46,7 @@ def stored_system(proof: Proof) -> Proof:
 
 
 TRUSTED = (
-    "that the specification refines the five transition systems: TLC checks that on small instances (MCProve*)",
+    "that the specification refines the six transition systems: TLC checks that on small instances (MCProve*)",
     "that the flush runs between the sites, and is told of exactly the views that they install",
     "that the groups use the multicasts as Groups.tla assumes: TLC checks that on small instances (System)",
     "that any two majorities share a member, as do a majority and a half",
@@ -56,6 +56,7 @@ TRUSTED = (
     "that a process hears that a flush has delivered an ABCAST only once it knows of a later view: TLC checks that",
     "that a coordinator handles its own Commit before anything else: that is no packet, and cannot be lost",
     "that the formulas of the links mean those of Theorems.tla and Service.tla: TLC checks guarantees in some runs",
+    "that the lemmas about clocks use the formulas of Lease.tla: TLC checks their consequences for small numbers",
     "z3 (and cvc5, where it confirms), and the code that writes the questions",
 )
 """What the chain as a whole rests on, and no link proves."""
@@ -68,7 +69,7 @@ NOT_PROVED = (
     "the order and the uniformity of deliveries to processes, which are proved only between sites",
     "credentials, names, configurations, kills and flush, and that a group keeps its healthy members",
     "the numbering of blocks in a state transfer, streamed states, and that a state is lost only with all its holders",
-    "links, failure detection, discovery and leases",
+    "links, failure detection and discovery; that leases have ended when a cluster restarts (Lease!RestartInv)",
     "the watermarks; that calls are linearizable (Store); and the tools, except for the durability of their logs",
     "that counters and acknowledgements tell correctly what is delivered and stable, which is only model-checked",
     "the Python code, which trace validation ties to the specification",

@@ -1,6 +1,7 @@
 """The questions that a solver has to answer for a proof.
 
 - *assumption*: does an earlier proof establish each formula that this one assumes?
+- *arithmetic*: does each lemma about integers hold for all their values?
 - *initiation*: does the initial state satisfy each invariant?
 - *consecution*: does each action keep each invariant? One question for each pair.
 - *guarantee*: do the invariants imply each guarantee and each lemma? Do the guards of an action imply what the proof
@@ -22,6 +23,7 @@ from vsync.jobs.interrupts import deliver_deferred
 from vsync.modelcheck.proofs.language import (
     Action,
     Acyclic,
+    Arithmetic,
     Assumption,
     Definition,
     Formula,
@@ -38,13 +40,14 @@ __all__ = ["Kind", "Question", "number_of_questions", "questions", "questions_of
 
 
 class Kind(enum.StrEnum):
-    """The five kinds of questions."""
+    """The kinds of questions."""
 
     INITIATION = "initiation"
     CONSECUTION = "consecution"
     GUARANTEE = "guarantee"
     VACUITY = "vacuity"
     ASSUMPTION = "assumption"
+    ARITHMETIC = "arithmetic"
 
 
 @attrs.frozen(kw_only=True)
@@ -83,6 +86,7 @@ def questions(proof: Proof) -> Iterator[Question]:
     _require_distinct_names(proof)
     reset_numbering()
     yield from (_whether_provided(proof, assumption) for assumption in proof.assumes)
+    yield from (_whether_true_of_integers(proof, lemma) for lemma in proof.arithmetic)
     now, start = _Formulas(proof.state()), _Formulas(proof.initial())
     axioms = [*proof.axioms.values(), *(now.of(each.invariant) for each in proof.assumes if each.reading)]
     for invariant in proof.invariants:
@@ -115,7 +119,7 @@ def number_of_questions(proof: Proof) -> int:
     facts = sum(len(action.step(s, *action.arguments().values()).therefore) for action in proof.actions)
     once = len(proof.assumes) + len(proof.invariants) + len(proof.lemmas) + len(proof.guarantees) + facts
     vacuity = 1 if (proof.system or proof).run else len(proof.actions)
-    return once + len(proof.actions) * len(proof.invariants) + vacuity
+    return once + len(proof.arithmetic) + len(proof.actions) * len(proof.invariants) + vacuity
 
 
 def questions_of_vacuity(proof: Proof) -> Iterator[Question]:
@@ -141,6 +145,20 @@ def _whether_taken(action: Action, s: State, allowed: Sequence[Formula]) -> Ques
         before=s,
         after=s,
         invariant=None,
+    )
+
+
+def _whether_true_of_integers(proof: Proof, lemma: Arithmetic) -> Question:
+    """Returns the question whether a lemma of arithmetic holds. It assumes nothing, and is about no state."""
+    return Question(
+        kind=Kind.ARITHMETIC,
+        about=lemma.name,
+        action=None,
+        assumed=[],
+        claim=lemma.formula,
+        before=proof.state(),
+        after=proof.state(),
+        invariant=Invariant(lemma.name, lemma.sentence, lambda _: lemma.formula),
     )
 
 

@@ -43,8 +43,13 @@ def is_installed() -> bool:
     return find_spec("cvc5") is not None
 
 
-def second_opinion(formulas: Sequence[Formula], *, satisfiable: bool, effort: int = 1) -> Opinion:
-    """Returns whether cvc5 also finds the formulas satisfiable, or also finds that they are not."""
+def second_opinion(
+    formulas: Sequence[Formula], *, satisfiable: bool, has_integers: bool = False, effort: int = 1
+) -> Opinion:
+    """Returns whether cvc5 also finds the formulas satisfiable, or also finds that they are not.
+
+    With `has_integers`, the formulas are nonlinear arithmetic without quantifiers. Otherwise they have no numbers.
+    """
     cvc5 = import_module("cvc5")
     printer = z3.Solver()
     printer.add(*formulas)
@@ -54,7 +59,7 @@ def second_opinion(formulas: Sequence[Formula], *, satisfiable: bool, effort: in
         solver = cvc5.Solver(cvc5.TermManager())
         for name, value in {**options, "rlimit-per": str(limit * effort)}.items():
             solver.setOption(name, value)
-        solver.setLogic("UF")
+        solver.setLogic("QF_NIA" if has_integers else "UF")
         parser = cvc5.InputParser(solver)
         parser.setStringInput(cvc5.InputLanguage.SMT_LIB_2_6, text, "question")
         while not (command := parser.nextCommand()).isNull():

@@ -15,10 +15,12 @@ from vsync.modelcheck.proofs.tla import module_name, write
 from vsync_dev.renewal import RENEW
 
 MISTAKES = [(proof.name, bug) for proof in PROOFS.values() for bug in proof.planted]
-WHOLE = [PROOFS["site_views"], MULTICASTS, GROUPS, PROOFS["state_transfer"], PROOFS["durability"]]
+WHOLE = [PROOFS["site_views"], MULTICASTS, GROUPS, PROOFS["state_transfer"], PROOFS["durability"], PROOFS["lease"]]
 
 
-@pytest.mark.parametrize("proof", sample(PROOFS.values(), PROOFS["informed"], PROOFS["welcomes"]), ids=PROOFS)
+@pytest.mark.parametrize(
+    "proof", sample(PROOFS.values(), PROOFS["informed"], PROOFS["welcomes"], PROOFS["lease"]), ids=PROOFS
+)
 def test_z3_proves_each_link(proof: Proof, monkeypatch: pytest.MonkeyPatch) -> None:
     """The links about one system have the same run, so only the first is asked about it."""
     if proof.system and proof.name not in ("flush", "informed"):
@@ -50,6 +52,7 @@ def test_the_whole_chain_holds_and_both_solvers_say_so(capsys: pytest.CaptureFix
         ("durability", "ShowsOwnLog"),
         ("failure_order", "TellsNoFailures"),
         ("state_transfer", "HearsCrashFirst"),
+        ("lease", "NoPromiseAtInstall"),
     ),
 )
 def test_each_planted_mistake_is_refuted(name: str, bug: str) -> None:

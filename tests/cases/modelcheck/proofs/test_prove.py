@@ -10,7 +10,19 @@ import z3
 from vsync.cli import main
 from vsync.cli.layout import ROWS_MAX
 from vsync.modelcheck.proofs.induction import Kind, ProofVerdict, check_proof, questions, refute
-from vsync.modelcheck.proofs.language import Invariant, Proof, Relation, Sort, State, Step, Term, action, forall, put
+from vsync.modelcheck.proofs.language import (
+    Arithmetic,
+    Invariant,
+    Proof,
+    Relation,
+    Sort,
+    State,
+    Step,
+    Term,
+    action,
+    forall,
+    put,
+)
 from vsync.modelcheck.proofs.proofs import PROOFS
 
 THING = Sort("Thing", "t")
@@ -56,7 +68,7 @@ def test_a_proof_holds_only_if_every_pair_does() -> None:
     """Initiation, each pair of action and invariant, the guarantee, and that each action can be taken."""
     report = check_proof(TOY)
     assert report.verdict is ProofVerdict.HOLDS
-    assert [report.count(kind) for kind in Kind] == [2, 2, 1, 1, 0]
+    assert [report.count(kind) for kind in Kind] == [2, 2, 1, 1, 0, 0]
 
 
 def test_a_mistake_is_shown_by_the_smallest_state() -> None:
@@ -165,6 +177,16 @@ def test_a_failed_proof_is_explained(capsys: pytest.CaptureFixture[str]) -> None
     assert "Invariants" not in told
     assert main(["dev", "prove", "toy", "wrong", "--all"]) == 1
     assert "Invariants" in capsys.readouterr().out
+
+
+def test_a_false_lemma_of_arithmetic_is_shown_by_numbers(
+    toy: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """The proof fails although all its invariants are inductive. The lemma is false for one number only."""
+    lemma = Arithmetic("NoCube", "no cube is 27", z3.Int("x") * z3.Int("x") * z3.Int("x") != 27)
+    toy.setitem(PROOFS, "toy", attrs.evolve(TOY, arithmetic=[lemma]))
+    assert main(["dev", "prove", "toy"]) == 1
+    assert "toy: NoCube is false for some integers: no cube is 27.\nx: 3\n" in capsys.readouterr().out
 
 
 def test_an_undecided_question_is_reported(toy: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:

@@ -21,7 +21,7 @@ def test_each_theorem_is_a_guarantee_of_the_link_that_it_names() -> None:
     stated = {(link, name) for name, _, link in THEOREM.findall(TEXT)}
     assert len(stated) == len(re.findall("^THEOREM", TEXT, re.MULTILINE))
     last_links = ("site_views", "service", "directories", "group_synchrony", "welcomes", "failure_order")
-    last_links += ("state_transfer", "durability")
+    last_links += ("state_transfer", "durability", "lease")
     assert stated == {(link, each.name) for link in last_links for each in PROOFS[link].guarantees}
 
 
