@@ -37,15 +37,11 @@
 EXTENDS CbcastLists
 
 VARIABLES
-    \* @type: PROCESS -> Int;
     clock,         \* no less than any number that the process has seen
-    \* @type: PROCESS -> Set(PROPOSAL);
     proposals,     \* for a message of its own: who proposes which number for
                    \* it; for another: which number it has proposed itself
-    \* @type: PROCESS -> Set(<<MESSAGEID, PROCESS>>);
     noted,         \* for its own uniform messages: who has noted the number;
                    \* for others: which of them it has noted itself
-    \* @type: PROCESS -> Set(MESSAGEID);
     released       \* the uniform messages that it may deliver
 
 numbering == <<clock, proposals, noted, released>>

@@ -35,6 +35,7 @@ VARIABLES
 
 ordering == <<time, heard>>
 
+\* @type: $view => Seq(Int);
 Zero(view) == [rank \in DOMAIN view.members |-> 0]
 
 CbcastTypeOK ==
@@ -50,10 +51,12 @@ CbcastTypeOK ==
 RankOf(p, q) == Rank(views[current[p]], q)
 
 (* The rank at which m is counted.                                          *)
+\* @type: $message => Int;
 SenderRank(m) == Rank(views[m.view], m.id[1])
 
 (* All that may have caused m has been delivered, and all that its sender   *)
 (* multicast before it; m itself has not.                                   *)
+\* @type: ($message, Int, Seq(Int)) => Bool;
 Deliverable(m, rank, delivered) ==
     \A r \in DOMAIN m.time :
         IF r = rank THEN m.time[r] = delivered[r] + 1
@@ -65,6 +68,7 @@ Ready(p) ==
                          /\ Deliverable(m, SenderRank(m), time[p])}
 
 (* p knows that every member of its view has delivered m.                   *)
+\* @type: (PROCESS, $message) => Bool;
 Stable(p, m) ==
     /\ m.view = current[p]
     /\ \A q \in Members(views[m.view]) :

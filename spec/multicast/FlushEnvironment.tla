@@ -95,6 +95,7 @@ OldestFails ==
 (* last view are running and have no step to take, each of them has         *)
 (* delivered what the others have multicast to it. This stands for          *)
 (* liveness, and is far easier to check.                                    *)
+\* @type: (PROCESS => Bool, Set($message)) => Bool;
 DeliveredAtRest(Acts(_), multicasts) ==
     \A P \in {Members(LastView)} :
         net = Quiet(Process) /\ P \cap crashed = {} /\ (\A p \in P : ~ ENABLED Acts(p)) =>

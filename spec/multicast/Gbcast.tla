@@ -42,12 +42,9 @@
 EXTENDS Abcast
 
 VARIABLES
-    \* @type: PROCESS -> Set(<<PROCESS, Int, Int>>);
     closes,        \* <<q, k, e>>: q has told it all of epoch e of view k
-    \* @type: PROCESS -> Set(<<PROCESS, Int, Int>>);
     settles,       \* <<q, k, e>>: q knows all of it, from everyone; in a large
                    \* view, the others have all that q had for them
-    \* @type: PROCESS -> Set(PROCESS);
     awaited        \* in a large view: who has yet to take what it has handed over
 
 closure == <<closes, settles, awaited>>

@@ -49,46 +49,56 @@ CONSTANTS
 
 ASSUME Window \in Nat \ {0} /\ QueueMax \in Nat \ {0}
 
+\* @typeAlias: address = <<SITE, Int>>;
+\* @typeAlias: message = Seq(PART);
 Address == Site \X (1..Incarnations)
 
 VARIABLES
     \* @type: SITE -> Int;
     begun,         \* the number of its last incarnation; survives a crash
-    \* @type: Set(ADDRESS);
+    \* @type: Set($address);
     up,            \* the ends that run, at most one of a site
-    \* @type: ADDRESS -> Set(ADDRESS);
+    \* @type: $address -> Set($address);
     linked,        \* the ends with which it has a link, at most one of a site
-    \* @type: ADDRESS -> (SITE -> Int);
+    \* @type: $address -> (SITE -> Int);
     oldest,        \* the oldest incarnation of a site to which it still listens
-    \* @type: ADDRESS -> (ADDRESS -> SENDER);
+    \* @type: $address -> ($address -> $sender);
     sender,        \* what p keeps of what it sends to q
-    \* @type: ADDRESS -> (ADDRESS -> RECEIVER);
+    \* @type: $address -> ($address -> $receiver);
     receiver,      \* what p keeps of what comes from q
-    \* @type: ADDRESS -> (ADDRESS -> Seq(MESSAGE));
+    \* @type: $address -> ($address -> Seq($message));
     accepted,      \* the messages that p has accepted for q, in order
-    \* @type: ADDRESS -> (ADDRESS -> Seq(MESSAGE));
+    \* @type: $address -> ($address -> Seq($message));
     delivered,     \* the messages that p has delivered from q, in order
-    \* @type: SITE -> (SITE -> Seq(PACKET));
+    \* @type: SITE -> (SITE -> Seq($packet));
     net            \* the packets in flight, between the sites
 
 ends    == <<begun, up>>
 peers   == <<linked, oldest>>
+\* @type: <<$address -> ($address -> Seq($message)), $address -> ($address -> Seq($message))>>;
 history == <<accepted, delivered>>
 vars    == <<ends, peers, sender, receiver, history, net>>
 
 (* The state of a sender: the unacknowledged fragments, how many are        *)
 (* acknowledged, and how many have been sent.                               *)
+\* @typeAlias: sender = { queue: Seq($fragment), acknowledged: Int, sent: Int };
+\* @type: $sender;
 NewSender == [queue |-> <<>>, acknowledged |-> 0, sent |-> 0]
 
 (* The state of a receiver: how many fragments it has taken in order, those *)
 (* that arrived early, the parts of the incomplete message, and whether it  *)
 (* owes an acknowledgement.                                                 *)
+\* @typeAlias: receiver = { taken: Int, early: Set(<<Int, $fragment>>), partial: $message, owing: Bool };
+\* @type: $receiver;
 NewReceiver == [taken |-> 0, early |-> {}, partial |-> <<>>, owing |-> FALSE]
 
 (* A message is a sequence of parts; a fragment carries one of them.        *)
+\* @typeAlias: fragment = { part: PART, last: Bool };
+\* @type: $message => Seq($fragment);
 Fragments(m) == [i \in DOMAIN m |-> [part |-> m[i], last |-> i = Len(m)]]
 
 (* The packets.  Each packet acknowledges; most carry one fragment.         *)
+\* @typeAlias: packet = { source: $address, to: $address, number: Int, fragments: Seq($fragment), acknowledgement: Int };
 Packet(source, to, number, fragments, acknowledgement) ==
     [source |-> source, to |-> to, number |-> number,
      fragments |-> fragments, acknowledgement |-> acknowledgement]
@@ -114,6 +124,7 @@ NextIncarnation(s) == begun[s] + 1
 
 (* The oldest incarnation that is still accepted after this end is          *)
 (* forgotten.                                                               *)
+\* @type: $address => Int;
 AfterForgetting(q) == q[2] + 1
 
 (* Backpressure: p accepts a message for q only while few fragments wait.   *)
@@ -136,34 +147,43 @@ OnWire(n) == n
 Places(wire, taken) == {n \in (taken + 1)..(taken + Window) : OnWire(n) = wire}
 
 (* The fragment of that number is the next one to be taken.                 *)
+\* @type: (Int, $receiver) => Bool;
 InOrder(n, r) == n = r.taken + 1
 
 (* What a receiver acknowledges.                                            *)
+\* @type: $receiver => Int;
 Acknowledgement(r) == r.taken
 
 (* A receiver owes an acknowledgement for every fragment, even if it has it *)
 (* already.                                                                 *)
+\* @type: ($packet, $receiver) => Bool;
 Owing(packet, r) == packet.fragments # <<>>
 
 (* The packet is for this incarnation.                                      *)
+\* @type: ($address, $packet) => Bool;
 Meant(p, packet) == packet.to = p
 
 (* The packet is not from an end that is forgotten, or older than one.      *)
+\* @type: ($address, $packet) => Bool;
 Fresh(p, packet) == packet.source[2] >= oldest[p][packet.source[1]]
 
 (* The end that the packet is from.                                         *)
+\* @type: ($address, $packet) => $address;
 From(p, packet) == packet.source
 
 (* The packet with fragment n.                                              *)
+\* @type: ($address, $address, Int) => $packet;
 FragmentPacket(p, q, n) ==
     Packet(p, q, OnWire(n), <<sender[p][q].queue[n - sender[p][q].acknowledged]>>,
            Acknowledgement(receiver[p][q]))
 
+\* @type: ($address, $address) => $packet;
 AcknowledgementPacket(p, q) ==
     Packet(p, q, 0, <<>>, Acknowledgement(receiver[p][q]))
 
 (* The sender after an acknowledgement: an old one changes nothing, and one *)
 (* of what was never sent is an error of the peer.                          *)
+\* @type: ($sender, Int) => $sender;
 Acknowledged(s, n) ==
     IF n <= s.acknowledged \/ n > s.sent THEN s
     ELSE [s EXCEPT !.queue = SubSeq(@, n - s.acknowledged + 1, Len(@)),
@@ -171,6 +191,7 @@ Acknowledged(s, n) ==
 
 (* The receiver after a packet: a fragment that it has, or that lies        *)
 (* outside of the window, is dropped.                                       *)
+\* @type: ($receiver, $packet) => $receiver;
 Received(r, packet) ==
     [r EXCEPT !.early = @ \cup {<<n, packet.fragments[i]>> :
                     n \in Places(packet.number, r.taken), i \in DOMAIN packet.fragments},
@@ -194,6 +215,7 @@ LinkInit ==
     /\ delivered = Quiet(Address)
     /\ net       = Quiet(Site)
 
+\* @type: ($address, $address, $packet) => Bool;
 SendTo(p, q, packet) == net' = Send(net, p[1], {q[1]}, <<packet>>)
 
 (* Site s begins, as a new incarnation.                                     *)
@@ -220,6 +242,7 @@ Crash(p) ==
 
 (* p opens a link with q. p is told of an incarnation that it has no link   *)
 (* with, or hears from it: it is the newest, and older ones are forgotten.  *)
+\* @type: ($address, $address) => Bool;
 Meet(p, q) ==
     /\ p \in up
     /\ q[1] # p[1]
@@ -233,6 +256,7 @@ Meet(p, q) ==
 
 (* p takes q for failed. p is told, rightly or wrongly, that an end has     *)
 (* failed, and from then on ignores it and all earlier incarnations.        *)
+\* @type: ($address, $address) => Bool;
 Forget(p, q) ==
     /\ p \in up
     /\ q[1] # p[1]
@@ -287,12 +311,14 @@ Greet(p, q) ==
     /\ UNCHANGED <<ends, peers, sender, receiver, history>>
 
 (* The packet at place i of the channel from site s arrives at p.           *)
+\* @type: ($address, SITE, Int) => Bool;
 Arrives(p, s, i) ==
     /\ p \in up
     /\ i \in Arriving(net, s, p[1])
     /\ net' = Take(net, s, p[1], i)
 
 (* p receives a packet from q: number i of those in flight.                 *)
+\* @type: ($address, $address, Int) => Bool;
 Receive(p, q, i) ==
     LET packet == net[q[1]][p[1]][i]
     IN  /\ q \in linked[p]
@@ -306,6 +332,7 @@ Receive(p, q, i) ==
 
 (* p drops a packet that is for an earlier incarnation of its site, or from *)
 (* an incarnation that it ignores.                                          *)
+\* @type: ($address, SITE) => Bool;
 Discard(p, s) ==
     /\ \E i \in DOMAIN net[s][p[1]] :
         /\ Arrives(p, s, i)

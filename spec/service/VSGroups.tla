@@ -21,7 +21,6 @@
 EXTENDS VSProperties
 
 VARIABLE
-    \* @type: PROCESS -> Seq(ENTRY);
     log            \* what each process saw, in all groups, in its own order
 
 (****************************************************************************)

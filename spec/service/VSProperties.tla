@@ -58,6 +58,10 @@ VARIABLE
        event: Str, view: $view, message: $messageId, past: Set($messageId),
        primitive: Str, sender: Set(PROCESS), state: <<Int, Str>>
    };                                                                       *)
+\* @typeAlias: place = <<PROCESS, Int>>;
+\* @typeAlias: eventPairs = Set(<<$place, $place>>);
+\* @typeAlias: messagePairs = Set(<<$messageId, $messageId>>);
+\* @typeAlias: departure = { process: PROCESS, from: Int, place: Int, delivered: Set($messageId) };
 VSPropertiesAliases == TRUE
 
 \* @type: <<Int, Str>>;
@@ -221,6 +225,7 @@ OneSequenceOfViews ==
 (* p, a member of view v and of the next view w, continues from v to w or   *)
 (* beyond, or may still do so as far as its history goes: it has not        *)
 (* crashed before that, nor left v, nor entered w as a new member.          *)
+\* @type: (PROCESS, $view, $view) => Bool;
 GoesOn(p, v, w) ==
     \A ends \in {Places(p, "crash")
                     \cup {i \in Places(p, "leave")   : history[p][i].view.id = v.id}
@@ -345,6 +350,7 @@ CleanFailure ==
 (* Which process continued from which view or left the group, at which      *)
 (* position of its history, and what it had delivered by then. A crash is   *)
 (* not a departure.                                                         *)
+\* @type: Set($departure);
 Departures ==
     UNION {{[process   |-> p,
              from      |-> d[1],
@@ -356,6 +362,7 @@ Departures ==
 
 (* At each of these departures from a view, the process has delivered the    *)
 (* message.                                                                  *)
+\* @type: (Set($departure), $messageId, $view) => Bool;
 AllHave(departures, message, view) ==
     \A d \in departures :
         d.from = view.id /\ d.process \in Members(view) => message \in d.delivered
@@ -389,6 +396,7 @@ CrashedWithout(message, view) ==
 
 (* The members of the view of an event that were in all views that its      *)
 (* process has installed since the given one.                               *)
+\* @type: ($place, $view) => Set(PROCESS);
 Remaining(e, view) ==
     LET since == {k \in Places(e[1], "install") : k < e[2] /\ history[e[1]][k].view.id > view.id}
     IN  {p \in Members(At(e).view) : \A k \in since : p \in Members(history[e[1]][k].view)}
@@ -435,19 +443,23 @@ Caused ==
 (* The pairs that have the same primitive: each primitive is ordered within *)
 (* itself, and GBCASTs with respect to all. (Birman and Joseph 1987,        *)
 (* section 3.1.)                                                            *)
+\* @type: $eventPairs => $eventPairs;
 OfOnePrimitive(order) ==
     {c \in order : \E kinds \in {{At(c[1]).primitive, At(c[2]).primitive}} :
         kinds = {"cbcast"} \/ kinds \subseteq Abcasts \/ "gbcast" \in kinds}
 
+\* @type: $eventPairs => $eventPairs;
 WithinOneView(order) ==
     {c \in order : At(c[1]).view.id = At(c[2]).view.id}
 
 (* The same as pairs of messages.                                           *)
+\* @type: $eventPairs => $messagePairs;
 OfMessages(order) ==
     {c \in {<<At(d[1]).message, At(d[2]).message>> : d \in order} : c[1] # c[2]}
 
 (* If a process delivers one message at i and then another at j, the second *)
 (* does not precede the first.                                              *)
+\* @type: $messagePairs => Bool;
 DeliveredInOrder(pairs) ==
     \A p \in Process : \A i, j \in Places(p, "deliver") :
         i < j => <<history[p][j].message, history[p][i].message>> \notin pairs
@@ -456,6 +468,7 @@ DeliveredInOrder(pairs) ==
 (* those that precede it and were multicast in the same view. This does not *)
 (* apply to messages of a view that it was not in, or in which it left the  *)
 (* group.                                                                   *)
+\* @type: $eventPairs => Bool;
 NothingSkipped(order) ==
     \A skipped \in {{<<At(c[1]).view.id, At(c[1]).message, At(c[2]).message>> :
                         c \in WithinOneView(order)}} :
@@ -498,6 +511,7 @@ PlacesOf(p, primitives) ==
 
 (* The order in which p delivered their messages between its events i and   *)
 (* j, as pairs of messages of which it delivered the first before the second. *)
+\* @type: (PROCESS, Int, Int, Set(Str)) => $messagePairs;
 DeliveryOrder(p, i, j, primitives) ==
     UNION {{<<history[p][c[1]].message, history[p][c[2]].message>> :
                 c \in {c \in places \X places :
@@ -506,6 +520,7 @@ DeliveryOrder(p, i, j, primitives) ==
 
 (* What p delivered right after what of such primitives before its event j, *)
 (* and after its event i.                                                   *)
+\* @type: (PROCESS, Int, Int, Set(Str)) => $messagePairs;
 Successive(p, i, j, primitives) ==
     LET asked(e) == e.event \in {"deliver", "aside"} /\ e.primitive \in primitives
     IN  UNION {{<<s[k].message, s[k + 1].message>> :
@@ -520,6 +535,7 @@ OrderedMoves ==
            p \in Process}
 
 (* The order without its minimal elements.                                  *)
+\* @type: Set(<<a, a>>) => Set(<<a, a>>);
 Shorter(order) ==
     UNION {{c \in order : c[1] \in later} : later \in {{c[2] : c \in order}}}
 

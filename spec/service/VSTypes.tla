@@ -50,6 +50,7 @@ Majority(Q, S) == 2 * Cardinality(Q \cap S) > Cardinality(S)
 
 (* View w may follow view v: those who stay keep their order, and those who *)
 (* are new are younger than all who stay.                                   *)
+\* @type: ({ members: Seq(PROCESS), a }, { members: Seq(PROCESS), a }) => Bool;
 AgeOrdered(v, w) ==
     LET stay == Without(v.members, Members(v) \ Members(w))
     IN  /\ Distinct(w.members)

@@ -47,6 +47,7 @@ Trust(s, Q) ==
 (* s is asked for the change c. That comes from a site that would join, or  *)
 (* from a process of its own that starts, or that leaves or has crashed     *)
 (* after it had started.                                                    *)
+\* @type: (PROCESS, $change) => Bool;
 Ask(s, c) ==
     /\ c.change # "fail"
     /\ c.change = "join" => Earlier(c.who) \subseteq crashed
@@ -58,6 +59,7 @@ Ask(s, c) ==
 (* The changes that s adopts from those that q wants. The suspicions of q   *)
 (* are only a hint for the failure detector of s, which may come to share   *)
 (* them (Suspect).                                                          *)
+\* @type: (PROCESS, PROCESS, Set($change)) => Set($change);
 Adopted(s, q, changes) == {c \in changes : c.change # "fail"}
 
 (* s adopts what q asks for.                                                *)

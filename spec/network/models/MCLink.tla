@@ -16,7 +16,6 @@ CONSTANTS
     MaxForgets         \* how often an end may be forgotten while it runs
 
 VARIABLE
-    \* @type: { crashes: Int, forgets: Int };
     spent              \* what the environment has spent of these
 
 mcVars == <<vars, spent>>
