@@ -32,6 +32,7 @@ from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.catalog.results import APALACHE, update_results
 from vsync.modelcheck.tla.behaviours import service_events
 from vsync.modelcheck.tla.pruned import definitions_in
+from vsync.modelcheck.tla.tla_source import modules_used
 from vsync.modelcheck.tla.values import Function
 from vsync.modelcheck.tlc.tlc import find_java
 
@@ -420,11 +421,11 @@ def test_a_run_without_histories_is_no_trace() -> None:
 
 @pytest.mark.long
 def test_each_model_is_checked_by_tlc_too() -> None:
-    """TLC checks the same module, with the same verdict."""
+    """TLC checks the same module, or one that extends it, with the same verdict."""
     of_tlc = {model.name: model for model in load_models(spec_directory())}
     for model in load_symbolic_models(spec_file("apalache.toml")):
         assert of_tlc[model.tlc].verdict == model.verdict, model.name
-        assert of_tlc[model.tlc].module == model.module, model.name
+        assert model.module.stem in modules_used(of_tlc[model.tlc].module, ()), model.name
 
 
 def test_apalache_gets_only_the_definitions_that_a_model_uses() -> None:
