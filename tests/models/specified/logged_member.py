@@ -278,20 +278,25 @@ class Member:
             self.returns("ReturnCurrent", c)
         else:
             c, version = await self.result_of(kind)
-            self.passes_without_barrier(c)
         self.tell("Shows", c=c, version=version)
         self.knows()
         if after_sending and kind != "client":
             assert sent in version, "a read has missed an update of its process"
 
     async def result_of(self, kind):
-        if kind == "client":
-            async with self.service.node.spawn() as other:
-                return await tools.Item(tools.Client(other, "s"), self.item.name).read(Get(kind))
+        if kind != "client":
+            return await self.read_from(self.item, kind)
+        async with self.service.node.spawn() as other:
+            return await self.read_from(tools.Item(tools.Client(other, "s"), self.item.name), kind)
+
+    async def read_from(self, item, kind):
+        """The return is told at once. Otherwise a later barrier could hide that it was too early."""
         try:
-            return await self.item.read(Get(kind), linearizable="linearizable" in kind)
+            c, version = await item.read(Get(kind), linearizable="linearizable" in kind)
         except LookupError as error:
-            return error.args
+            c, version = error.args
+        self.passes_without_barrier(c)
+        return c, version
 
     async def watch(self, shown):
         """Follow the map after the updates that are `shown` already, and append the further ones."""

@@ -287,4 +287,4 @@ def test_a_joiner_that_does_not_check_the_ticket_is_found(monkeypatch):
 
     original = Replica._adopt
     monkeypatch.setattr(Replica, "_adopt", adopt)
-    assert find(DrivenPrefetch)
+    assert "has another version" in find(DrivenPrefetch)

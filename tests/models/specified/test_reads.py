@@ -161,8 +161,8 @@ class DrivenReads(Spying):
         self.do(lambda cluster: cluster.slow_disk(choose(NODES), 0.04))
         for _ in range(2):
             self.call(choose(NODES), Member.update, 0.005)
-            self.call(p, partial(Member.read, kind="client"))
-            self.call(p, partial(Member.read, kind=choose(READS)), 0.025)
+            self.call(p, partial(Member.read, kind="client"), 0.005)
+            self.call(p, partial(Member.read, kind=choose(READS)), 0.01)
 
     def read_at_rest(self, p, choose):
         """All calls return. After a barrier, the next read needs at most a view check."""
@@ -186,11 +186,21 @@ class DrivenReads(Spying):
 
     def lose_one(self, p, choose):
         """A node is killed or partitioned under load."""
-        self.lose(p, choose([self.cluster.crash, self.cluster.cut]), choose(EVENTS), choose)
+        self.do(lambda cluster: cluster.slow_disk(p, 0.04))  # so the others have updates that its log lacks
+        self.strike([p], choose([self.cluster.crash, self.cluster.cut]), choose(EVENTS))
+        self.read_under_load(choose(sorted(self.serving - {p})), choose)
+        self.continue_without(p, choose)
 
     def lose_one_in_a_standstill(self, p, choose):
         """A node is killed before it has logged a marker. Its log could still restart the group."""
-        self.lose(p, self.cluster.crash, "marker", choose)
+        self.come_to_rest()
+        reader = choose(sorted(self.serving - {p}))
+        self.do(lambda cluster: cluster.slow_disk(p, 0.09))  # a slow barrier lets the standstill outlast the failure
+        self.strike([p], self.cluster.crash, "marker")
+        self.call(reader, Member.update, 0.01)
+        self.call(reader, partial(Member.read, kind="current"), 0.01)
+        self.call(reader, Member.update, 0.3)
+        self.continue_without(p, choose)
 
     def cut_off_at_rest(self, p, choose):
         """The member at p knows that all have its replica. Only a view check can show that it is being excluded."""
@@ -214,13 +224,6 @@ class DrivenReads(Spying):
         self.restart([last], choose)
 
     # -- What the moves consist of --------------------------------------------------------------
-
-    def lose(self, p, fault, event, choose):
-        """The disk of p is behind when the fault strikes, so the others have updates that its log lacks."""
-        self.do(lambda cluster: cluster.slow_disk(p, 0.04))
-        self.strike([p], fault, event)
-        self.read_under_load(choose(sorted(self.serving - {p})), choose)
-        self.continue_without(p, choose)
 
     def continue_without(self, p, choose):
         """The others make calls in their new view. Then p is restarted, and joins again."""
@@ -334,4 +337,4 @@ def test_a_gate_that_overlooks_the_last_event_is_found(monkeypatch):
 @pytest.mark.long
 def test_a_member_that_takes_the_state_of_its_join_to_be_durable_is_found(monkeypatch):
     monkeypatch.setattr(ReadGate, "replicas_replaced", lambda self: None)
-    assert "IsDurable" in find(DrivenReads, steps=STEPS)
+    assert "does not allow the step" in find(DrivenReads, steps=STEPS)
