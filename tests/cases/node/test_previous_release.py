@@ -9,7 +9,7 @@ import pytest
 
 import vsync
 from support.node_clusters import EMBEDDED, Live, Member, cluster_test, until
-from support.old_programs import plant, shop, tickets
+from support.old_programs import accounts, plant, shop, tickets
 from support.previous_release import command_of_previous_release, release_commits
 from vsync.errors import InputError
 from vsync.node.client import attached
@@ -342,3 +342,65 @@ def test_a_service_with_all_tools_is_upgraded_member_by_member_under_load(tmp_pa
     assert (stops[1][0], stops[4]) == (0, (0, 0))
     for what in ("ticket", "total", "locked", "balance", "payment"):  # a lost update would show as a repetition
         assert len(set(seen[what])) == len(seen[what]) > 0, what
+
+
+@pytest.mark.long
+@pytest.mark.sockets
+def test_services_are_upgraded_while_updates_raise_and_members_join(tmp_path, key):
+    """Updates raise at all members all the time, so donors are often in doubt, and node 3 keeps rejoining a service.
+
+    In each mixture of the releases, updates also raise at node 1 alone and at node 2 alone, which must then get a
+    correct replica. The program compares the replicas. A lost update would show as a balance that is reached twice.
+    """
+    old, new = command_of_previous_release(tmp_path, accounts.__file__), [*PYTHON, accounts.__file__]
+    balances = defaultdict(list)  # by service
+    events = Counter()
+
+    async def read(cluster):
+        number, line = await cluster.line()
+        service, event, members, balance = line.split()
+        events[event] += 1
+        if event == "deposited":
+            balances[service].append(balance)
+        return number, service, event, int(members)
+
+    async def each_deposits(cluster, numbers):
+        """Wait until each of these nodes has made three deposits in each service, in a view with just them."""
+        missing = Counter({(number, service): 3 for number in numbers for service in accounts.SERVICES})
+        while +missing:
+            number, service, event, members = await read(cluster)
+            if event == "deposited" and members == len(numbers):
+                missing[number, service] -= 1
+
+    async def diverge_and_rejoin(cluster, number):
+        cluster.processes[number].stdin.write(b"\n")
+        expected = {service: ["diverged", "joined"] for service in accounts.SERVICES}
+        while any(expected.values()):
+            sender, service, event, _ = await read(cluster)
+            if sender == number and expected[service][:1] == [event]:
+                del expected[service][0]
+        await each_deposits(cluster, {1, 2, 3})
+
+    async def run():
+        settings = {"directory": f"{tmp_path}/{{number}}", "failure_seconds": "10", "lease_seconds": "8", "keys": key}
+        async with LocalCluster((), 3, **settings) as cluster, asyncio.timeout(340):
+            cluster.commands = dict.fromkeys(cluster.addresses, old)
+            await cluster.start()
+            await each_deposits(cluster, {1, 2, 3})
+            for number in (1, 3, 2):
+                await cluster.kill(number)
+                await each_deposits(cluster, {1, 2, 3} - {number})
+                cluster.commands[number] = new
+                await cluster.start(number)
+                await each_deposits(cluster, {1, 2, 3})
+                await diverge_and_rejoin(cluster, 1)
+                await diverge_and_rejoin(cluster, 2)
+            await cluster.kill(1)
+            cluster.commands[1] = old
+            await cluster.start(1)
+            await until(lambda: b": upgrade this member" in cluster.errors[1], 100)  # so the level has risen
+
+    asyncio.run(run())
+    print(dict(events))
+    for service in accounts.SERVICES:
+        assert len(set(balances[service])) == len(balances[service]), f"{service} has lost a deposit"
