@@ -6,6 +6,8 @@
 - `program` is the application, a member or a client. It writes all that it asks for and reads into a `history`.
   `deployment` runs it on simulated nodes.
 
+`joins` is a second, smaller model, in which a process is a member of several services, and replicas may diverge.
+
 `test_mistakes` shows that the model can fail, and `test_coverage` that it makes each public call.
 `test_programs` keeps what searches have found. `test_oracles` shows that a fault excuses only what it has touched.
 """
