@@ -135,6 +135,8 @@ LeasesAreSafe ==
         \/ a \in Latest /\ Majority({s \in Site : Backs(s, a, lease[a])}, Voters(Len(views)))
         \/ NobodyProposesOut(a, lease[a])
 
+(* Each lease, and each grant that may extend one, is outlasted by promises *)
+(* that keep its site in the view.                                          *)
 LeaseInductiveInv ==
     /\ HasTypes
     /\ WithinLeaseTime
