@@ -159,10 +159,10 @@ class DrivenReads(Spying):
     def read_during_barriers(self, p, choose):
         """Each read has seen a later update than the barrier that is already in flight, so it needs another."""
         self.do(lambda cluster: cluster.slow_disk(choose(NODES), 0.04))
-        for _ in range(2):
+        for _ in range(3):  # the last round comes after the write that ends the first barrier has begun
             self.call(choose(NODES), Member.update, 0.005)
             self.call(p, partial(Member.read, kind="client"), 0.005)
-            self.call(p, partial(Member.read, kind=choose(READS)), 0.01)
+            self.call(p, partial(Member.read, kind=choose(READS)), 0.015)
 
     def read_at_rest(self, p, choose):
         """All calls return. After a barrier, the next read needs at most a view check."""
