@@ -110,12 +110,11 @@ def test_the_report_the_listing_and_the_page_number_the_steps_alike(vsync, progr
     assert playbacks_in("failure/run.html")[0]["last_number"] == number
 
 
-def test_the_listing_has_the_packets_for_which_a_picture_has_no_room(vsync, saved, monkeypatch):
-    vsync("replay", saved, "--step")
-    whole = vsync.out
+def test_the_listing_has_the_packets_for_which_a_picture_has_no_room(vsync, program, monkeypatch):
+    """An acknowledgement leads to no event, so a picture drops it first."""
     monkeypatch.setattr(packets, "PACKETS_MAX", 0)
-    vsync("replay", saved, "--step")
-    assert vsync.out == whole
+    run = run_scenario(program(), Settings(level="fifo"), Scenario(2, (Multicast("n1"),)))
+    assert "n1 receives “ack" in "".join(listing_of(vsync, run).values())
 
 
 def test_a_wait_for_a_packet_that_never_comes_is_told_as_a_pause(program):
