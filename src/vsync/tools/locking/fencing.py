@@ -36,11 +36,14 @@ class Fencing:
         self._covered = 0  # the watermark is known to be at least this high
 
     async def is_usable(self, attachment: Attachment, token: int) -> bool:
-        """Return whether ``token`` may be given to the application, after raising the watermark above it.
+        """Return whether the fencing token ``token`` may be given to the application.
 
-        A token from before the last forced quorum may be smaller than one that was handed out since. In that case we
-        ask the members to skip all such tokens, and return False. The caller then has to release the permit and ask
-        again.
+        This first raises the cluster's watermark above the token, so that no smaller token is issued after a restart.
+        The result is normally True.
+
+        If the token is from before the last forced quorum, the evicted nodes may have issued greater tokens. We then
+        ask the members to skip all tokens of that time, and return False. The caller has to release the permit, and ask
+        again. If the call to the members fails, the result is True after all.
 
         Spec: Watermarks!Issue.
         """

@@ -214,10 +214,13 @@ class LockTable:
         yield from (x for x in (queue.held if lock.writes else queue.held_writes) if not lock.descends_from(x))
 
     def kin_behind(self, lock: Lock) -> list[Lock]:
-        """Return the later requests for the same key that may be grantable although the request ``lock`` has to wait.
+        """Return the later requests that might overtake the waiting request ``lock`` in the queue of its key.
 
-        Those are requests whose outermost transaction has another lock or request on that key. The result is empty
-        unless ``lock`` is the first request in the queue of a key.
+        When the first request for a key has to wait, the later requests normally have to wait too. The exception is a
+        request whose outermost transaction already holds or awaits a lock on that key, or on a prefix of the key. The
+        caller checks whether each returned request can be granted.
+
+        The result is empty if ``lock`` is not first in its queue, or is a request for a prefix.
         """
         queue = self.queue(lock)
         if lock.is_prefix or lock != queue.waiting[0]:
