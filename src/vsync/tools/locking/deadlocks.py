@@ -26,11 +26,13 @@ from vsync.tools.locking.lock_table import BranchId, FamilyId, K, Lock, LockQueu
 from vsync.tools.locking.wait_graph import behind
 
 BACKWARD_STEPS: Final = 8
-"""How many steps the search takes backwards for each step forwards, which is dearer since it may have to compute edges.
+"""How many steps the search for a deadlock takes backwards for each step forwards.
+
+A step forwards costs more, since it may have to compute edges of the wait-for graph.
 """
 
 Suspect = Lock | FamilyId
-"""A request that may be in a deadlock, or a family of which any request may be."""
+"""A place at which to search for a deadlock: one waiting request, or all requests within one outermost transaction."""
 
 
 class Deadlocks:
@@ -47,17 +49,18 @@ class Deadlocks:
         self._unknown: dict[FamilyId, set[Lock]] = {}
 
     def victim(self, suspects: Iterable[Suspect]) -> Lock | None:
-        """Return the request to refuse in order to break a deadlock, or None if there is no deadlock.
+        """Return the lock request to refuse in order to break a deadlock, or None if there is no deadlock.
 
-        Only deadlocks that include one of the ``suspects`` are found. The youngest request in them is chosen.
+        Only deadlocks that include one of the ``suspects`` (requests or outermost transactions) are found. Of the
+        requests in those deadlocks, the youngest is chosen.
         """
         return max((lock for each in suspects for lock in self._victims_near(each)), key=_youth, default=None)
 
     def forget(self, requests: Iterable[Lock] = (), queues: Iterable[LockQueue] = ()) -> None:
-        """Drop the cached edges of ``requests``, and of all requests in ``queues``, so that the next search computes
-        them.
+        """Invalidate the cached wait-for edges of ``requests``, and of all requests in ``queues``.
 
-        Call this for requests that are new, or that may now wait for other transactions than before.
+        The next search for a deadlock computes those edges again. Call this for requests that are new, or that may now
+        wait for other transactions than before.
         """
         for lock in [*requests, *(x for each in queues for x in self._known_in.get(each, ()))]:
             self._unlink(lock)
@@ -71,8 +74,11 @@ class Deadlocks:
     # -- Searches -------------------------------------------------------------------------------
 
     def _victims_near(self, suspect: Suspect) -> list[Lock]:
-        """Return the candidates for refusal: the youngest request of each edge that is on a cycle through
-        ``suspect``.
+        """Return the lock requests that could be refused to break the deadlocks that include ``suspect``.
+
+        ``suspect`` is a request or an outermost transaction. A deadlock is a cycle in the wait-for graph, and several
+        requests can cause the same edge. The result has the youngest request of each edge on such a cycle, and is empty
+        if there is no cycle.
         """
         family = suspect.family if isinstance(suspect, Lock) else suspect
         if not (branch := self._table.branches.get(family)) or not branch.waiting:
@@ -97,11 +103,14 @@ class Deadlocks:
         return victims
 
     def _is_second_upgrade(self, lock: Lock) -> bool:
-        """Return whether the newest request, ``lock``, is the victim of a deadlock between two upgrades of read locks.
+        """Return whether the newest request, ``lock``, can be refused as a deadlock without a full search.
 
-        Suppose that two transactions have read a key, and both now wait to write it. That is the most common deadlock,
-        and the general search would visit all readers of the key to find it. The shortcut applies only if ``lock`` has
-        the lowest priority of all requests, so that the general search would choose it too.
+        Suppose that two transactions have read a key, and both now wait to write that key. This is the most common
+        deadlock, and the general search would visit all readers of the key to find it. The result is True if ``lock``
+        is the second of two such writes.
+
+        ``lock`` must also have the lowest priority of all requests, so that the general search would choose the same
+        victim.
         """
         queue = self._table.queue(lock)
         is_youngest = not lock.age and lock.store == max(self._table.requests_in)
@@ -113,9 +122,10 @@ class Deadlocks:
         )
 
     def _search_forward(self, suspect: Suspect, sources: defaultdict[BranchId, list[BranchId]]) -> Iterator[None]:
-        """Follow the wait-for graph from ``suspect``, and yield before each step, so that the caller can stop early.
+        """Visit the transactions that ``suspect`` waits for, directly or indirectly, and record the edges between them.
 
-        For each transaction that is reached, this adds to ``sources`` the reached transactions that wait for it.
+        If a visited transaction A waits for a transaction B, then A is appended to ``sources[B]``. This generator
+        yields before each step, so that the caller can stop early.
         """
         yield
         new = list(self._waits_for(suspect)) if isinstance(suspect, Lock) else [suspect]
@@ -133,9 +143,10 @@ class Deadlocks:
                     new.append(to)
 
     def _search_backward(self, start: FamilyId) -> Iterator[bool]:
-        """Visit the outermost transactions that may be waiting for ``start``, directly or indirectly.
+        """Visit the outermost transactions that may be waiting for the transaction ``start``, directly or indirectly.
 
-        After each step, this yields whether that step has led back to ``start``, which means that there may be a cycle.
+        This generator yields a bool after each step. True means that the step has led back to ``start``, so there may
+        be a deadlock.
         """
         new, seen = [start], {start}
         while new:
@@ -157,8 +168,9 @@ class Deadlocks:
     def _waits_for(self, lock: Lock) -> set[BranchId]:
         """Return the transactions that have to end before the request ``lock`` can be granted.
 
-        A committed child passes its locks to its parent. So for each conflicting lock or request, the result has the
-        outermost transaction that contains it but does not contain ``lock``.
+        Suppose that a child transaction holds a conflicting lock. When the child commits, its parent inherits the lock,
+        so the request has to wait for the parent too. The result therefore has the child's outermost ancestor that does
+        not also enclose the requesting transaction. The same applies to a conflicting earlier request.
 
         Spec: Transactions!Branch.
         """
@@ -189,10 +201,10 @@ class Deadlocks:
 
 
 def _youth(lock: Lock) -> tuple[float, str, int]:
-    """Return a sort key that is greatest for the request with the lowest priority, which a deadlock refuses.
+    """Return the sort key that chooses the victim of a deadlock: the request with the greatest key is refused.
 
-    A retry ranks by the age of its first attempt, and before any first attempt. Among equal ages, the name of the store
-    decides, and then the order of the requests.
+    A first attempt of a transaction is refused before any retry. Among retries, the victim is the one whose first
+    refused request came latest. Ties are broken by the name of the store, and then by the order of the requests.
 
     Spec: Transactions!Yields.
     """

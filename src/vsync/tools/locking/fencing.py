@@ -1,12 +1,12 @@
 """Keeps the fencing tokens of semaphores increasing, across restarts and forced quorums.
 
-The members count the tokens in memory. Suppose that a holds the token 70, and all members restart. If they counted from
-1 again, a resource would reject each new holder, and still accept a. So a token is handed out only when a watermark
-covers it, and a service that begins without a state continues from that watermark, or from the wall clock if that is
-later.
+The members count the tokens in memory. Suppose that A holds the token 70, and all members restart. If they counted from
+1 again, a resource would reject each new holder, and still accept A. So a token is handed out only after a watermark of
+the cluster has been raised above the token. A service that begins without a state continues from that watermark, or
+from the wall clock if the clock is ahead.
 
-A running service learns of a forced quorum from the first process that is granted a token of an earlier era. That one
-has the members skip those tokens, gives the permit back unused, and asks again.
+After a forced quorum, a running service may still issue tokens of the earlier era. The first process to get such a
+token asks the members to skip all those tokens. The process then releases the permit unused, and asks again.
 
 Spec: Watermarks.
 """
@@ -24,13 +24,16 @@ from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.replies import ALL, CallFailed
 
 TOKENS_AT_ONCE: Final = 1 << 16
-"""The watermark is raised to a multiple of this, so that few grants have to wait for it."""
+"""The watermark of the fencing tokens is raised in steps of this size, so that few grants have to wait for a raise."""
 SKIP: Final = OWN + "skip tokens"
-"""The entry that makes the members skip all tokens before an era."""
+"""The name of the request that makes the members skip all fencing tokens from before a given era."""
 
 
 class Fencing:
-    """Checks each fencing token that a ``Semaphores`` object is granted, before the application gets it."""
+    """Checks that each newly granted fencing token is safe to use, before the application gets it.
+
+    Each ``Semaphores`` object has one instance.
+    """
 
     def __init__(self) -> None:
         self._covered = 0  # the watermark is known to be at least this high
@@ -71,10 +74,11 @@ class Fencing:
 
 
 async def last_token_of_earlier_starts(process: Process) -> int:
-    """Return a number that is at least as great as each fencing token that the service has issued before it restarted.
+    """Return an upper bound on the fencing tokens that the service has issued before it restarted.
 
-    The previous run has rounded the watermark up, so it may be ahead of the wall clock. We wait for the clock to catch
-    up. Otherwise quick restarts would take the tokens ever further ahead of the clock, and they would decrease if the
+    Tokens continue from a watermark or from the wall clock in microseconds, whichever is greater. The previous run has
+    rounded the watermark up, so the watermark may be slightly ahead of the clock. We wait for the clock to catch up.
+    Otherwise quick restarts would take the tokens ever further ahead of the clock, and the tokens would decrease if the
     watermark were lost.
     """
     watermark = await process.raise_watermark(TOKENS, 0)

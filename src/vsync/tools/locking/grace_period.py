@@ -21,13 +21,16 @@ from vsync.node.client.process import Process
 from vsync.node.values.watermark_names import NAME_BYTES_MAX
 
 GENERATION: Final = 1 << 30
-"""The amount by which a mark grows with each generation. It exceeds any timeout in milliseconds."""
+"""The factor of the generation in a watermark value, which is ``generation * GENERATION + timeout``.
+
+The timeout is in milliseconds, and is always smaller than this factor.
+"""
 SECONDS_MIN: Final = 1
 """The shortest grace period. A holder with a shorter timeout still gets this long to notice a restart."""
 
 
 async def read_mark(process: Process, service: str) -> int:
-    """Return this node's copy of the watermark that stores the grace period of ``service``.
+    """Return this node's copy of the watermark that stores the length of the next grace period of ``service``.
 
     The value is known to be the latest one only if the node still has its lease after this call.
     """
@@ -35,13 +38,18 @@ async def read_mark(process: Process, service: str) -> int:
 
 
 async def raise_mark(process: Process, service: str, mark: int) -> int:
-    """Raise the watermark that stores the grace period of ``service``, and return ``mark`` once all nodes have it."""
+    """Raise the watermark that stores the grace period of ``service`` to at least ``mark``, and return ``mark``.
+
+    This waits until all nodes have the new value.
+    """
     await process.raise_watermark(_watermark_of(service), mark)
     return mark
 
 
 async def cover(process: Process, service: str, timeout: float) -> int:
-    """Make the next grace period of ``service`` last at least ``timeout`` seconds, and return the mark that says so.
+    """Make sure that ``service`` grants no lock for at least ``timeout`` seconds after its next restart.
+
+    Returns the watermark value that records this grace period.
 
     Spec: GracePeriod!Cover.
     """
@@ -49,9 +57,11 @@ async def cover(process: Process, service: str, timeout: float) -> int:
 
 
 async def begin(process: Process, service: str) -> int:
-    """Begin a grace period for a service that is starting, by moving its watermark to the next generation.
+    """Begin the grace period of a service that is starting, during which sessions can reclaim their locks.
 
-    Returns the new mark, from which ``seconds_of`` computes the length of the period, or 0 if no period is needed.
+    This moves the service's watermark to the next generation, by which the sessions notice the restart. Returns the new
+    value of the watermark, from which ``seconds_of`` computes the length of the period. Returns 0 if no grace period is
+    needed.
 
     Spec: GracePeriod!Start.
     """
@@ -61,7 +71,7 @@ async def begin(process: Process, service: str) -> int:
 
 
 def mark_of(generation: int, *timeouts: float) -> int:
-    """Return the watermark value of this generation whose grace period is long enough for all ``timeouts``."""
+    """Return the watermark value that encodes ``generation`` and a grace period long enough for all ``timeouts``."""
     return generation * GENERATION + max((math.ceil(1000 * max(each, SECONDS_MIN)) for each in timeouts), default=0)
 
 
@@ -71,9 +81,11 @@ def seconds_of(mark: int) -> float:
 
 
 def is_current(covered: int, mark: int) -> bool:
-    """Return whether the grace period that a holder has asked for with the mark ``covered`` is still guaranteed.
+    """Return whether a lock's holder can still count on the grace period that it has asked for.
 
-    It is if the watermark's present value, ``mark``, is of the same generation and no smaller.
+    ``covered`` is the value to which the holder raised the service's watermark, and ``mark`` is the present value. The
+    result is True if ``mark`` is no smaller, and is of the same generation. The generation changes when the service
+    restarts or shortens its grace period.
 
     Spec: GracePeriod!IsCurrent.
     """

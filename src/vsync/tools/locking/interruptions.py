@@ -1,11 +1,12 @@
-"""What becomes of a transaction in a session's block when its node is excluded, or all members fail.
+"""Aborts a transaction that loses its locks within a session, with an error that means "safe to retry".
 
-Its locks belong to its process, and not to the session, so they are gone. Others may already have changed what it has
-read, and only the application can run its block again. So it is aborted with ``Interrupted``, which is a ``Deadlock``:
-the loop that retries a transaction after a deadlock retries it now, too.
+A transaction's locks belong to its process, and not to the session. So the locks are lost when the node is excluded, or
+when all members fail. Other transactions may then change the values that were read, and only the application can run
+the transaction again. We therefore raise ``Interrupted``, a subclass of ``Deadlock``, so that the application's usual
+retry loop handles this case too.
 
-That is safe only if the transaction has really not committed. So its commit is a write of the session, whose outcome
-the members remember (``members.results``).
+A retry is safe only if the transaction has really not committed. So the commit is sent as a write of the session, whose
+outcome the members remember (see ``members.results``).
 """
 
 from __future__ import annotations

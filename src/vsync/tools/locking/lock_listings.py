@@ -1,4 +1,4 @@
-"""What an operator sees of semaphores and stores: who holds or awaits each lock, and the committed values."""
+"""Lists for ``vsync inspect`` who holds or awaits each lock, and the committed values of each store."""
 
 from __future__ import annotations
 
@@ -74,8 +74,9 @@ def _state_of(claim: Claim) -> str:
 
 
 def _position(state: str, lock: Lock) -> Position:
-    """Return the key by which a lock is sorted in the listing, and by which a page of the listing is continued.
+    """Return the sort key of ``lock`` in the listing, which also marks where the next page of the listing begins.
 
-    All inherited locks have the same ``order``, so the lock's other fields are included to make the key unique.
+    All locks that parents have inherited from child transactions have the same ``order``. So the lock's other fields
+    are included to make the key unique.
     """
     return lock.key, state, lock.order, str((lock.process, lock.home, lock.path, lock.writes, lock.is_prefix))

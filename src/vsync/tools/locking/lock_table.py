@@ -30,9 +30,9 @@ BranchId = tuple[Address, str, Path]
 FamilyId = BranchId
 K = TypeVar("K")
 INHERITED: Final = -1
-"""The ``order`` of a lock that a parent has inherited.
+"""The ``order`` of a lock that a parent transaction has inherited from a committed child.
 
-Such locks on one key are then equal, so the parent has only one.
+With this fixed value, the same lock from several children compares equal, so the parent holds only one copy.
 """
 
 
@@ -92,8 +92,8 @@ order_of: Final = attrgetter("order")
 class LockQueue:
     """The granted locks and the waiting requests of one key or prefix, oldest first.
 
-    ``kin`` includes each waiting request whose outermost transaction has another lock or request that overlaps it. Only
-    such a request can be granted while an earlier one still has to wait.
+    Requests are normally granted in order. But a request may overtake earlier ones if its outermost transaction already
+    holds or awaits an overlapping lock. The attribute ``kin`` includes all such requests.
     """
 
     __slots__ = (
@@ -152,13 +152,14 @@ class LockTable:
         self._stores: defaultdict[str, _Store] = defaultdict(_Store)
 
     def families(self) -> dict[FamilyId, Branch]:
-        """Return the locks and requests of each outermost transaction and its descendants, the oldest transaction
-        first.
+        """Return a map from each outermost transaction to its locks and requests, including those of its descendants.
+
+        The oldest transaction comes first.
         """
         return {id: branch for id, branch in self.branches.items() if len(id[2]) == 1}
 
     def branch(self, lock: Lock) -> Branch:
-        """Return the locks and requests of the transaction that ``lock`` belongs to, including those of its
+        """Return all locks and requests of the transaction that owns ``lock``, and of that transaction's
         descendants.
         """
         return self.branches[lock.process, lock.home, lock.path]
@@ -181,11 +182,10 @@ class LockTable:
         return queue
 
     def overlapping(self, lock: Lock) -> list[LockQueue]:
-        """Return the queues in which ``lock`` can conflict with others, beginning with the queue of its own key or
-        prefix.
+        """Return the queues that can have locks or requests that conflict with ``lock``.
 
-        For a key, the others are the queues of its prefixes. For a prefix, they are the queues of the keys that have
-        it.
+        The first is the queue of the lock's own key or prefix. For a lock on a key, the queues of the key's prefixes
+        follow. For a lock on a prefix, the queues of all keys with that prefix follow.
 
         Spec: Transactions!Overlap.
         """
@@ -197,10 +197,9 @@ class LockTable:
         return [self.queue(lock), *self._prefixes_of(lock.store, lock.key)]
 
     def in_the_way(self, lock: Lock, queue: LockQueue) -> Iterator[Lock]:
-        """Yield the earlier requests and the locks in ``queue`` that the request ``lock`` has to wait for, nearest
-        first.
+        """Yield the earlier requests and the granted locks in ``queue`` that block the request ``lock``, nearest first.
 
-        We stop at the first write request that itself waits for everything before it. So a queue of n requests adds
+        We stop at the first write request that itself waits for everything ahead of it. So a queue of n requests adds
         about n edges to the wait-for graph, instead of n squared.
 
         Spec: Transactions!InTheWay, Conflict.
@@ -230,11 +229,11 @@ class LockTable:
         return [each for each in queue.kin if each != lock]
 
     def follows_sibling(self, lock: Lock) -> bool:
-        """Return whether ``lock``, the newest request, only repeats the request of a sibling transaction just before
-        it.
+        """Return whether the search for deadlocks can be skipped for the newest request, ``lock``.
 
-        That requires that its transaction has no other lock or request. Nobody waits for that transaction then, and its
-        ancestors wait for nothing new. So the request cannot complete a deadlock, and needs no search.
+        Suppose that two children of one transaction request the same lock, one directly after the other. Suppose also
+        that the second child has no other lock or request. Then nobody waits for the second child, and its ancestors
+        wait for nothing new. So the second request cannot complete a deadlock, and the result for that request is True.
         """
         own, *others = self.overlapping(lock)
         branch = self.branch(lock)
@@ -243,16 +242,23 @@ class LockTable:
         return own.waiting[-2].inherited == lock.inherited
 
     def goes_to_sibling(self, lock: Lock) -> bool:
-        """Return whether ``lock`` is a write lock that a sibling transaction gets as soon as its holder aborts."""
+        """Return whether the write lock ``lock`` would pass straight to a sibling if its transaction aborted.
+
+        A sibling is another child of the same parent transaction. The result is True if a sibling's write request is
+        first in the key's queue, and no scan overlaps the key. The caller can then let the parent hold the lock in
+        between, which saves examining other requests again.
+        """
         if not lock.writes or len(lock.path) < 2:
             return False
         own, *others = self.overlapping(lock)
         return not others and any(x.path != lock.path and x.inherited == lock.inherited for x in own.waiting[:1])
 
     def passing_by(self, lock: Lock) -> list[Lock]:
-        """Return the waiting requests that may skip ahead of others only because their family holds ``lock``.
+        """Return the waiting requests whose right to overtake other requests may depend on the granted lock ``lock``.
 
-        A family is an outermost transaction with all its descendants.
+        A request may overtake earlier requests that could be waiting for a lock of its own outermost transaction. So
+        when ``lock`` is granted or released, the caller has to examine the returned requests again. They all belong to
+        the same outermost transaction as ``lock``.
         """
         id = lock.family
         if not (waiting := self.branches[id].waiting):
@@ -265,13 +271,14 @@ class LockTable:
     # -- Changes --------------------------------------------------------------------------------
 
     def enqueue(self, lock: Lock) -> None:
-        """Add a waiting request to the indexes. It must be newer than all other requests of its store."""
+        """Add the waiting request ``lock`` to the indexes. The request must be newer than all others in its store."""
         id, queues = lock.family, self.overlapping(lock)
         own = queues[0]
         for queue in queues:
             if id in queue.holders or id in queue.waiting_of:
                 own.kin[lock] = None
-                if len(others := queue.waiting_of.get(id, {})) == 1:  # several are kin already
+                # If there are several, they are already in ``kin``
+                if len(others := queue.waiting_of.get(id, {})) == 1:
                     queue.kin |= others
         own.waiting.append(lock)
         if lock.writes:
@@ -317,10 +324,11 @@ class LockTable:
     # -- Helpers --------------------------------------------------------------------------------
 
     def _passes(self, lock: Lock, queue: LockQueue) -> bool:
-        """Return whether the request ``lock`` may skip the earlier requests in ``queue``.
+        """Return whether the request ``lock`` may overtake the earlier requests in ``queue``.
 
-        It may if its outermost transaction, or a descendant of that, holds a lock that those requests may be waiting
-        for.
+        Suppose that T holds a read lock on a key, and U waits to write that key. If T's next request for the key had to
+        queue behind U, the two would deadlock. So a request may overtake if the earlier requests may be waiting for a
+        lock held anywhere within its own outermost transaction.
 
         Spec: Transactions!Passes.
         """

@@ -17,14 +17,20 @@ from typing import Any, Final, NamedTuple
 Task = asyncio.Task[Any]
 
 LEFT_MAX: Final = 1000
-"""How many retries of ended tasks are kept for one function. An application need not retry."""
+"""The most ``Retry`` records of ended tasks that are saved for one coroutine function.
+
+A limit is needed because an application may never retry its aborted transactions.
+"""
 
 
 class Retry(NamedTuple):
-    """What the next attempt of a transaction inherits from the attempts that deadlocks have aborted.
+    """What the next attempt of a transaction inherits from the earlier attempts, which deadlocks have aborted.
 
-    ``age`` is its priority in a later deadlock, or 0 for a first attempt. ``upgrades`` has the keys, each with its
-    store, that earlier attempts have read and then tried to write. The retry locks those for writing at once.
+    ``age`` is the position of the first refused request among all lock requests, or 0 for a first attempt. In a later
+    deadlock, the retry with the smaller age wins.
+
+    ``upgrades`` has the (store, key) pairs that earlier attempts have read and then tried to write. The retry locks
+    those keys for writing at once.
     """
 
     age: int = 0
@@ -39,12 +45,17 @@ class Retries:
         self._of_function: dict[object, list[Retry]] = {}  # for tasks that have ended: a heap for each function
 
     def leave(self, task: Task, retry: Retry) -> None:
-        """Save ``retry`` for the next transaction that ``task`` begins."""
+        """Save ``retry``, the priority of a deadlock's victim, for the next transaction of
+        ``task``.
+        """
         self._of_task[task] = retry
         task.add_done_callback(self._pass_on)
 
     def take(self, task: Task) -> Retry:
-        """Remove and return what a new transaction of ``task`` inherits. A first attempt gets an empty ``Retry``."""
+        """Remove and return the priority that a new transaction of ``task`` inherits from a deadlocked attempt.
+
+        If there was no such attempt, the result is a ``Retry`` with the default values.
+        """
         if task in self._of_task:
             task.remove_done_callback(self._pass_on)
             return self._of_task.pop(task)

@@ -9,7 +9,9 @@ H = TypeVar("H", bound=Hashable)
 
 
 def behind(waits_for: Callable[[H], Iterable[H]], one: H) -> set[H]:
-    """Return all nodes of a wait-for graph that ``one`` waits for, directly or through other nodes.
+    """Return all nodes of a wait-for graph that the node ``one`` waits for, directly or indirectly.
+
+    ``waits_for`` returns the nodes that a given node waits for directly.
 
     Spec: Semaphores!Behind.
     """
