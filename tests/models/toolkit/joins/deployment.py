@@ -164,6 +164,7 @@ class Deployment:
         if history.raises_at.get(value) == member.node and not is_replay:
             del history.raises_at[value]  # the cause is transient
             history.diverged[member.name][value] = history.now()
+            member.has_diverged = True
             history.note(f"the update {value} raises at {member} alone")
             raise MemoryError
 

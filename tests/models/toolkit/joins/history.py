@@ -21,6 +21,7 @@ class Membership(Span):
     ledger: object = None  # the handle by which this member updates and reads
     joined: float = NEVER  # when the join has returned
     must_leave: asyncio.Event = Factory(asyncio.Event)
+    has_diverged: bool = False  # whether an update has raised at this member alone
     error: Exception | None = None
 
     @property

@@ -27,7 +27,7 @@ def check_service(history, name, replicas, *, is_ordered, is_logged):
         _check_reads(history, name, values)
     for member in history.memberships:
         if member.name == name and member.error:
-            assert _has_cause(history, member, may_be_lost), f"{member} ends with {member.error!r}"
+            assert _has_cause(history, member, may_be_lost, is_logged), f"{member} ends with {member.error!r}"
 
 
 def _check_replicas_agree(replicas, is_ordered):
@@ -68,14 +68,16 @@ def _check_reads(history, name, values):
                 assert value in shown or later.isdisjoint(shown), f"{call} shows a replica that lacks {value}: {shown}"
 
 
-def _has_cause(history, member, may_be_lost):
+def _has_cause(history, member, may_be_lost, is_logged):
     """Whether a join or the block of a member may end with the error that it has."""
     if isinstance(member.error, vsync.StateLost):
         return may_be_lost
     if any(node == member.node and time < member.ended for time, node in history.isolations):
         return True
     if member.joined == NEVER:
-        return False  # a joiner that has to start over does so by itself
+        # A joiner that has to start over does so by itself. But with a log, it is a member while it waits for its
+        # admission. If an update raises there alone, it is excluded like any other member.
+        return is_logged and member.has_diverged
     if history.diverged[member.name]:
         return True
     # If a witness departs without an answer, nobody knows that the update has raised there too. Joiners are recalled.
