@@ -59,7 +59,7 @@ class DrawnRun:
         )
 
     def take_chosen_step(self) -> None:
-        """Takes the step that was drawn. If the number was that of an impossible move, a paused loop continues."""
+        """Takes the step that was drawn. If that step is not possible, lets a paused loop run until it is idle."""
         __tracebackhide__ = True
         if self._move is not None:
             self._make(ChosenStep(Choice(self._actions[self._move.kind], self._move.arguments), {}))
@@ -174,7 +174,7 @@ class DrawnRun:
         elif is_over:
             self._choosing.end_run()
         else:
-            # No move is possible until the tasks have gone on. Any number stands for that, since all are impossible.
+            # No move is possible until the paused tasks have run. We draw an impossible move, which resumes the loop.
             self._choosing.supply_step((0, 0))
 
     def _choose_pause(self) -> tuple[int, ...]:

@@ -28,15 +28,16 @@ from vsync.errors import InputError
 from vsync.testing.endings.assertions import note_handled_assertion
 from vsync.testing.endings.crashes import park
 from vsync.testing.virtual_loop import CLEANUPS_MAX, RESOLUTION_SECONDS, VirtualLoop
-from vsync.tla.bindings import refers_to
 from vsync.tla.tasks import ErrorsInFlight, Tasks
 
 ITERATIONS_MAX: Final = 100_000
 """How often callbacks may be ready again while no time passes."""
 FUTILE_AWAITS_MAX: Final = 10_000
-"""How often the code may await a cancelled future in one step. That raises at once, so the loop gets no turn."""
+"""How often the code may await a cancelled future in one iteration. Such an await raises, and does not suspend."""
 LAST_TIMERS_MAX: Final = 1_000
 """How often the clock may jump to the next timer at the end of a run, for the tasks that are handling an exception."""
+LEAPS_MAX: Final = 100
+"""How often it may then jump to the last timer. A task that polls every millisecond must not hide a long sleep."""
 
 T = TypeVar("T")
 
@@ -61,7 +62,7 @@ def _ignore(error: BaseException) -> None:
 
 
 def _as_failure(error: BaseException) -> BaseException:
-    """Returns an error such that a test can fail with it. Hypothesis would let a `CancelledError` pass unreported."""
+    """Wraps a `CancelledError` in an `AssertionError`, since Hypothesis would not report it. Other errors stay."""
     if not isinstance(error, asyncio.CancelledError):
         return error
     failure = AssertionError(
@@ -77,8 +78,8 @@ class SteppedLoop(VirtualLoop):
 
     Args:
         on_failure: Gets each exception that nobody handles, and each refusal.
-        on_thread: Gets the refusal if another thread has to do with the loop. That may turn out only after the run has
-            ended, and it is then called in that thread.
+        on_thread: Gets the refusal if the code waits for another thread, or if such a thread calls the loop. That call
+            may come after the run has ended, and `on_thread` then runs in the other thread.
 
     Attributes:
         is_paused: Whether the latest call of `run` has left callbacks for the next one.
@@ -96,8 +97,8 @@ class SteppedLoop(VirtualLoop):
         self._thread = threading.current_thread()
         self._earlier_threads = set(threading.enumerate())
         self._function: Callable[[], object] = lambda: None
-        self._iterations: int | None = None  # after how many the present call of `run` pauses
-        self._starts: deque[asyncio.Handle] | None = None  # see `start`
+        self._iterations: int | None = None  # how many are left until the loop pauses, or None for no pause
+        self._starts: deque[asyncio.Handle] | None = None  # the first steps of new methods; see `start`
         self._outer_error: BaseException | None = None  # the exception that the caller of `run` is handling
         self._futile_awaits = 0
         self._until = 0.0
@@ -126,8 +127,6 @@ class SteppedLoop(VirtualLoop):
         self._function = lambda: results.append(function())
         self._iterations, self._outer_error = iterations, sys.exception()
         self._starts = deque() if iterations is not None or self.is_paused else None
-        if not self._is_cancelling:
-            self._futile_awaits = 0
         try:
             self.run_forever()
         except asyncio.CancelledError as error:
@@ -196,7 +195,10 @@ class SteppedLoop(VirtualLoop):
     def call_soon(  # type: ignore[override]
         self, callback: Callable[..., object], *arguments: Any, context: Context | None = None
     ) -> asyncio.Handle:
-        """Each turn of a task passes through here. So this leaves out the checks of asyncio's debug mode, for speed."""
+        """Schedules a callback, and notes the task that it belongs to.
+
+        Each turn of a task passes through here. For speed, this leaves out the checks of asyncio's debug mode.
+        """
         if self.is_closed():
             raise RuntimeError("Event loop is closed")
         self._tasks.note_callback(callback, arguments)
@@ -208,6 +210,7 @@ class SteppedLoop(VirtualLoop):
 
     def call_later(self, delay: float, *arguments: Any, **options: Any) -> asyncio.TimerHandle:  # type: ignore[override]
         """Code that sleeps for the rest of a period, such as 1e-17 seconds, needs the clock to move by that too."""
+        self._note_handled_error()  # the task may be about to await a future that this loop has not made
         return super().call_later(max(delay, math.ulp(self.time())) if delay > 0 else delay, *arguments, **options)
 
     def call_soon_threadsafe(self, *arguments: Any, **options: Any) -> asyncio.Handle:  # type: ignore[override]
@@ -341,6 +344,8 @@ class SteppedLoop(VirtualLoop):
 
     def _iterate(self) -> None:
         __tracebackhide__ = True
+        if not self._is_cancelling:  # each round of cancellations would otherwise let a task spin that long again
+            self._futile_awaits = 0
         if self._timers and self._next_timer <= self.time() + RESOLUTION_SECONDS:
             self.set_time(max(self.time(), self._next_timer))
         super()._run_once()
@@ -348,10 +353,17 @@ class SteppedLoop(VirtualLoop):
     # -- The end of a run
 
     def _refuse_waiting_for_new_threads(self) -> None:
-        """Refuses a thread that the run has started, and that could still wake a waiting task."""
+        """Refuses a run that ends with a waiting task, while a thread that was started in the run is still running.
+
+        The task may be waiting for that thread. We cannot know that until the thread calls the loop, which is too late.
+        """
         started = [each for each in threading.enumerate() if each not in self._earlier_threads]
-        if started and self._tasks.pending() and refers_to(started, [self]):
-            self._on_thread(_refusal_of_thread())
+        if started and self._tasks.pending():
+            remedy = (
+                f"a task may be waiting for the thread {started[0].name!r}, so use a task in its place. If no task "
+                "waits for that thread, start it before the test, or stop and join it in teardown"
+            )
+            self._on_thread(_refusal("threads", remedy))
 
     def _report_unhandled_errors(self) -> None:
         """Lets the exceptions that are in flight arrive, and reports those that nobody has taken from a task."""
@@ -371,9 +383,12 @@ class SteppedLoop(VirtualLoop):
                 report(error)
 
     def _fire_timers_while(self, condition: Callable[[], bool]) -> None:
-        for _ in range(LAST_TIMERS_MAX):
+        for jumps in range(LAST_TIMERS_MAX + LEAPS_MAX):
             if not self._timers or not condition():
                 return
+            if jumps >= LAST_TIMERS_MAX:
+                # All timers are then due at once, as on asyncio's own loop after its process was suspended.
+                self.set_time(max(when for when, _, _ in self._timers))
             self._until = max(self._until, self._next_timer)
             if not self._run_at_end(lambda: None):
                 return
@@ -388,7 +403,7 @@ class SteppedLoop(VirtualLoop):
             park(task)
 
     def _run_at_end(self, function: Callable[[], object]) -> bool:
-        """Like `run`, but returns whether the loop has become idle. A task that never waits no longer fails the run."""
+        """Like `run`, but returns whether the loop has become idle, and does not raise if some task never waits."""
         with suppress(InputError):
             self.run(function)
         return self._is_idle

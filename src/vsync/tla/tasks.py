@@ -46,7 +46,7 @@ class Tasks:
         self._tasks: dict[int, asyncio.Task[Any]] = {}  # by their ids, in the order of their creation
         self._young_futures: list[weakref.ref[asyncio.Future[Any]]] = []
         self._young_tasks: list[asyncio.Task[Any]] = []
-        self._combined = set[asyncio.Future[Any]]()  # those that have had a callback of `shield` or the like
+        self._combined = set[asyncio.Future[Any]]()  # futures that `gather` or `shield` has watched
         self._reports: list[_Report] = []
         hook = partial(_before_collection, weakref.ref(self))
         gc.callbacks.append(hook)
@@ -77,7 +77,7 @@ class Tasks:
                     self._combined.add(each)
 
     def note_young_objects(self) -> None:
-        """Note the futures and tasks that were created since the latest collection, except those that a loop has made.
+        """Note the futures and tasks that were created since the latest collection, other than by a virtual loop.
 
         Their constructor may still be running, so we cannot yet ask for their loop.
         """
@@ -88,7 +88,7 @@ class Tasks:
                     self._young_tasks.append(each)
 
     def find_futures(self) -> list[asyncio.Future[Any]]:
-        """Return the loop's remaining futures that it has not made itself, and add the tasks among them."""
+        """Return the futures that belong to the loop but did not come from its methods. Keep the tasks among them."""
         self.note_young_objects()
         found = []
         for reference in [*self._young_futures]:
@@ -133,7 +133,7 @@ class ErrorsInFlight:
         self._handled = {id(each): each for error in self._being_handled() for each in _with_contexts(error)}
 
     def are_being_handled(self) -> bool:
-        """Return whether a task still waits with one of them, or with the errors that a `TaskGroup` has collected."""
+        """Return whether a waiting task still handles one of these exceptions, or the group that a `TaskGroup` made."""
         if not self._handled:
             return False
         errors = [each for error in self._being_handled() for each in _with_contexts(error)]

@@ -7,6 +7,7 @@ import signal
 import sys
 import threading
 from contextlib import asynccontextmanager, suppress
+from types import SimpleNamespace
 
 import pytest
 from hypothesis.stateful import rule
@@ -137,6 +138,16 @@ async def fail_before_a_cleanup_that_handles_its_own_error(machine):
         await fail()
 
 
+async def fail_before_awaiting_a_plain_future(machine):
+    def wait():
+        future = asyncio.Future()
+        asyncio.get_running_loop().call_later(1, future.set_result, None)
+        return future
+
+    async with closing_with(wait):
+        await fail()
+
+
 async def fail_before_a_sleep_in_the_background(machine):
     machine.task = asyncio.create_task(fail_before_a_sleep(machine))
 
@@ -150,12 +161,26 @@ async def fail_before_a_sleep_in_the_background(machine):
         fail_before_a_sleep,
         fail_before_awaiting_an_earlier_task,
         fail_before_a_cleanup_that_handles_its_own_error,
+        fail_before_awaiting_a_plain_future,
         fail_before_a_sleep_in_the_background,
     ],
 )
 def test_an_error_that_nobody_handles_is_shrunk_and_printed(acting, body):
     _, calls = failure_of(acting(body), KeyError)
     assert calls == ["take_step('Act')"]
+
+
+def test_an_error_is_not_lost_if_another_task_has_many_timers_while_the_cleanup_sleeps(acting):
+    async def poll():
+        while True:
+            await asyncio.sleep(0.001)
+
+    async def body(machine):
+        machine.poller = asyncio.create_task(poll())
+        await fail_before_a_sleep(machine)
+
+    with pytest.raises(KeyError):
+        act_once(acting(body))
 
 
 def test_the_error_of_a_child_fails_the_run_while_the_cleanup_of_its_sibling_sleeps(acting):
@@ -312,6 +337,23 @@ def test_a_task_that_ignores_its_cancellation_never_runs_again_after_the_end(act
     assert set(caught) == {asyncio.CancelledError}
 
 
+def test_a_task_may_await_any_number_of_cancelled_futures_if_it_waits_in_between(acting, monkeypatch):
+    monkeypatch.setattr("vsync.tla.loop.FUTILE_AWAITS_MAX", 10)
+    beats = []
+
+    async def body(machine):
+        while True:
+            await asyncio.sleep(1)
+            with suppress(asyncio.CancelledError):
+                await await_a_cancelled_future(machine)
+            beats.append(True)
+
+    with acting(body)() as state:
+        state.take_step("Act")
+        state.advance_time(20)
+    assert len(beats) == 20
+
+
 # -- Code that cannot run on the test's loop
 
 
@@ -336,13 +378,12 @@ def test_waiting_for_a_thread_of_an_earlier_pool_is_refused_in_place_of_any_verd
     pool.shutdown(wait=False)
 
 
-def test_waiting_for_a_new_thread_is_refused(acting, busy):
+def test_a_run_is_refused_if_it_ends_with_a_waiting_task_and_a_running_thread_of_its_own(acting, busy):
     async def body(machine):
-        future = asyncio.get_running_loop().create_future()
-        threading.Thread(target=lambda: busy.wait() or future).start()
-        await future
+        threading.Thread(target=busy.wait, name="reader").start()
+        await asyncio.Event().wait()
 
-    with pytest.raises(InputError, match="has no threads"):
+    with pytest.raises(InputError, match=r"has no threads.*'reader'"):
         act_once(acting(body))
 
 
@@ -364,48 +405,89 @@ def test_a_thread_that_calls_the_loop_of_an_earlier_run_is_refused(acting):
         run_test_case(acting(body))
 
 
-def test_a_thread_that_has_nothing_to_do_with_the_loop_is_not_refused(acting, busy):
+def test_a_thread_that_is_older_than_the_run_or_that_teardown_stops_is_not_refused(acting, busy):
+    older = threading.Thread(target=busy.wait)
+    older.start()
+
+    async def body(machine):
+        machine.stopping = threading.Event()
+        machine.thread = threading.Thread(target=machine.stopping.wait)
+        machine.thread.start()
+        await asyncio.Event().wait()
+
+    class Stops(acting(body)):
+        def teardown(self):
+            self.stopping.set()
+            self.thread.join()
+
+    act_once(Stops)
+    assert older.is_alive()
+
+
+def test_a_thread_is_not_refused_if_no_task_waits(acting, busy):
     async def body(machine):
         machine.thread = threading.Thread(target=busy.wait)
         machine.thread.start()
-        await asyncio.Event().wait()
 
     with acting(body)() as state:
         state.take_step("Act")
     assert state.thread.is_alive()
 
 
-class Flusher:
-    def flush(self):
-        pass
-
-
-@pytest.mark.parametrize("keeps_the_loop", [True, False])
-def test_code_that_init_has_bound_to_another_loop_is_refused(acting, keeps_the_loop):
+@pytest.fixture
+def other_loop():
     loop = asyncio.new_event_loop()
+    yield loop
+    loop.close()
 
-    class Unbound(acting(lambda machine: asyncio.sleep(0))):
+
+@pytest.mark.parametrize(
+    "binding",
+    [lambda loop: loop, lambda loop: loop.create_future(), lambda loop: loop.call_later(1, int)],
+    ids=["loop", "future", "timer"],
+)
+def test_code_that_init_has_bound_to_another_loop_is_refused(acting, other_loop, binding):
+    class Bound(acting(lambda machine: asyncio.sleep(0))):
         def __init__(self):
             super().__init__()
-            self.code = Flusher()
-
-    class Bound(Unbound):
-        def __init__(self):
-            super().__init__()
-            if keeps_the_loop:
-                self.code.loop = loop
-            else:
-                loop.call_later(1, self.code.flush)
+            self.nodes = {"a": SimpleNamespace(kept=[binding(other_loop)])}
 
         async def teardown(self):
             """The refusal must not give way to an error about this, although the run has no loop for it."""
 
-    try:
-        act_once(Unbound)
-        with pytest.raises(InputError, match="create the code in a method `Init`"):
-            run_test_case(Bound)
-    finally:
-        loop.close()
+    with pytest.raises(InputError, match="create the code in a method `Init`"):
+        run_test_case(Bound)
+
+
+def test_code_that_only_shares_an_object_with_another_loop_is_not_refused(acting, other_loop):
+    options = {"hosts": ["a"]}
+    other_loop.call_later(1, print, options)
+
+    class Shares(acting(lambda machine: asyncio.sleep(0))):
+        def __init__(self):
+            super().__init__()
+            self.options = options
+
+    with Shares() as state:
+        state.take_step("Act")
+    assert state._example.steps == [("Act", ())]
+
+
+def test_an_attribute_that_cannot_be_inspected_does_not_fail_the_test(acting):
+    class Proxy:
+        __slots__ = ("target",)
+
+        def __getattr__(self, name):
+            raise RuntimeError("there is no request")
+
+    class HasProxy(acting(lambda machine: asyncio.sleep(0))):
+        def __init__(self):
+            super().__init__()
+            self.request = Proxy()
+
+    with HasProxy() as state:
+        state.take_step("Act")
+    assert state._example.steps == [("Act", ())]
 
 
 # -- Ctrl-C
