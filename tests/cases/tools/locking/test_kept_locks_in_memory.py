@@ -132,6 +132,45 @@ def test_an_heir_repeats_the_release_of_an_inherited_lock():
     assert outcome == ["free"]
 
 
+def test_an_heir_repeats_its_release_while_a_logged_service_is_down():
+    """The heir has never asked for a lock, but must not take the service for one that has lost its locks."""
+    members, outcome = {}, []
+
+    def build(node):
+        service = members[node.number] = tools.Service(node, "s")
+        tools.Recovery(service)
+        return service, tools.Semaphores(service), tools.Migration(service)
+
+    async def main(node):
+        began = asyncio.get_running_loop().time()
+        service, locks, _ = build(node)
+        async with service:  # the first start needs all nodes
+            await sleep_until(1, began)
+            if node.number == 1:
+                await sleep_until(HEALED_AT - 2, began)
+            elif node.number == 2:
+                await locks.acquire("x")
+                await service.serve()
+        if node.number == 3:
+            service, locks, migration = build(node)
+            with contextlib.suppress(vsync.Excluded):
+                async with migration.replacing(members[2].me):
+                    await sleep_until(CUT_AT + 0.3, began)
+                    locks.release("x")
+                    await service.serve()
+        await sleep_until(HEALED_AT + 4, began)
+        service, locks, _ = build(node)
+        async with service:
+            if node.number == 1:
+                await asyncio.sleep(2)
+                async with locks.hold("x"):
+                    outcome.append("free")
+            await service.serve()
+
+    simulate(main, faults=partition, directories=True, seconds=15)
+    assert outcome == ["free"]
+
+
 def test_a_client_is_told_that_its_lock_was_lost_with_the_last_member():
     async def main(node):
         if node.number == 1:
