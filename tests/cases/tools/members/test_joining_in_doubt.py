@@ -389,6 +389,32 @@ def test_with_a_log_the_last_member_leaves_and_the_service_restarts_from_the_rig
     scene.run(script)
 
 
+@pytest.mark.parametrize("form", ["log", "log and prefetch"])
+def test_a_joiner_of_a_logged_service_that_is_recalled_during_its_admission_starts_over(form):
+    """The update 2 raises only at node 2. Node 1 gives its state to the joiner, and fails before node 2 has asked."""
+    scene = Scene(form)
+
+    async def script():
+        scene.may_join = False
+        await scene.start(3)
+        scene.pause(2)
+        await scene.add(2, raising=[2])
+        scene.may_join = True
+        while not scene.services[3].is_open:
+            await asyncio.sleep(0.0002)
+        assert scene.values[3]() == [1, 2]
+        scene.crash(1)
+        await asyncio.sleep(0.05)
+        assert not scene.entered[3]
+        await scene.resume(2)
+        assert scene.errors == []
+        assert scene.entered[3] == 1
+        await scene.add(3, waits=True)
+        assert scene.values[3]() == [1, 3]
+
+    scene.run(script)
+
+
 async def observe(node):
     async with node.join("s", create=False) as group:
         async for _ in group:
