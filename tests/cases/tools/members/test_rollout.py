@@ -8,7 +8,7 @@ import vsync
 from support.node_clusters import Live, Log, cluster_test, until
 from support.services import VIRTUAL, logged_services, services, serving
 from vsync import tools
-from vsync.testing import simulate
+from vsync.testing import block, simulate
 from vsync.tools.rpc.envelopes import ENTRIES
 
 
@@ -283,3 +283,39 @@ def test_a_restarted_member_uses_a_known_entry_while_another_is_slow_to_load() -
     replies = {}
     simulate(main, seconds=5)
     assert replies == {1: "done", 2: "done"}
+
+
+def test_two_joiners_do_not_wait_for_each_others_entries():
+    """Node 2 stands still just before it asks the older member, node 1, for the entries in use.
+
+    Meanwhile node 1 leaves and joins again. So it has the same address, but it is younger, and asks node 2 in turn.
+    """
+
+    class Empty:
+        def save(self):
+            return b""
+
+        def load(self, data):
+            pass
+
+    def build(node):
+        service = tools.Service(node, "s", state=Empty())
+        stalls = [1] if node.number == 2 else []
+        service.on_view(lambda view: block(stalls.pop()) if stalls else None)
+        service.entry(lambda request: True, name="add", updates=True)
+        return service
+
+    async def main(node):
+        if node.number == 1:
+            async with build(node):
+                await asyncio.sleep(1.3)
+        await asyncio.sleep({1: 0.1, 2: 1, 3: 100}[node.number])
+        await build(node).serve()
+
+    async def call_as_a_new_client(cluster):
+        await asyncio.sleep(4)
+        async with asyncio.timeout(1):
+            assert await cluster.run_at(3, tools.Client(cluster.nodes[3], "s").call("add"))
+        cluster.crash(*cluster.numbers)
+
+    simulate(main, daemons=True, faults=call_as_a_new_client)
