@@ -361,7 +361,7 @@ class ScriptedMember(MemberInterface):
         self.waiters = SimpleNamespace(wake=world._wake)
         self.entries = SimpleNamespace(required={}, filters=[])
         self.doubts = SimpleNamespace(
-            settled=calling("doubts"), settlement=lambda: calling("doubts"), post=noting("post")
+            settled=calling("doubts"), settlement=lambda: calling("doubts"), post=noting("post"), was_recalled=False
         )
         self.replies = SimpleNamespace(
             take=self._take_replies, add=lambda each, _: world.unanswered.append(each), send=world.replied.extend
@@ -398,6 +398,9 @@ class ScriptedMember(MemberInterface):
 
     def exclude(self, reason) -> None:
         self._world.note("exclude", reason)
+
+    def start_over(self) -> None:
+        self._world.note("start over")
 
     async def until(self, condition, *, topic=None, queue=None) -> None:
         await self._world._until(condition)
