@@ -21,8 +21,8 @@ its transactions are in ``vsync.tools.locking``.
 - ``map_upkeep``: when the history is trimmed, and what else members do as time passes.
 - ``map_history``: the recent changes that watches read, and how many of them are kept.
 - ``map_backlogs``: the older changes that a member keeps for the watches that are reading from it.
-- ``map_epochs``: how a handle tells the revisions of a map whose state was lost from those of its successor.
-- ``map_eras``: how the holder of keys with ``ephemeral=True`` notices that a forced recovery may have lost them.
+- ``map_epochs``: how a handle detects that a revision is from before the map lost its state.
+- ``map_eras``: how the owner of keys with ``ephemeral=True`` notices that a forced recovery may have lost them.
 - ``queues``: the handle ``Queue``, and the block of a worker.
 - ``queue_outcomes``: whether a job whose block was interrupted is given back, or has failed.
 - ``queue_claims``: a worker's messages: it waits in line, starts a job in its session, and reports the end.
@@ -31,6 +31,17 @@ its transactions are in ``vsync.tools.locking``.
 - ``listings``, ``queue_listing``: the entry by which ``vsync inspect`` lists a tool, and what it shows of a queue.
 - ``counters``: ``Counter``.
 - ``boards``: ``Board``, and the table of values that boards and stores are made of.
+
+These terms recur:
+
+- A *handle* is the object, such as a ``Map``, through which a process uses an item. A *change* is an update's argument.
+- A *revision* numbers the changes of a map. Its *history* has the recent changes, from which watches read.
+- A *lifetime* is the time after which a part of the data expires: a key's ``ttl``, or a job's delay.
+- The *owner* of an ephemeral key or a job is the session with which it ends. To *reap* is to release what an ended
+  session owned. The *default session* is the one that a node opens when the application passes none.
+- A *claim* is a worker's request for one job, and its *ticket* is its unique name.
+- During a *space alarm*, a member's disk is nearly full, and the service refuses updates that add data.
+- A *filter* is a function with which an application accepts or rejects requests or replies.
 
 What an update does never depends on a clock, or on who is alive. If each member deleted a key when its own timer ran
 out, a compare-and-set could arrive just before that at a and just after it at b, and the replicas would differ from

@@ -12,7 +12,11 @@ from vsync.tools.rpc.client import Client
 
 
 class CounterData:
-    """A change adds an amount; or with an expected value, it sets the counter to it. One that fails returns None."""
+    """The replicated state of a ``Counter``.
+
+    The change ``(None, n)`` adds n. The change ``(expected, n)`` sets the counter to n if it has the expected value. An
+    update returns the new value, or None if the comparison fails or the value would overflow.
+    """
 
     def __init__(self) -> None:
         self.value = 0
@@ -73,7 +77,7 @@ class Counter:
         return value
 
     async def compare_and_set(self, expected: int, new: int) -> bool:
-        """Set the counter, if it has the expected value. Raises like ``add``.
+        """Set the counter, if it has the expected value. This raises the same errors as ``add``.
 
         Args:
             expected: The value that it must have.
@@ -85,7 +89,7 @@ class Counter:
         return await self._item.update((_checked(expected), _checked(new))) is not None
 
     async def get(self, *, linearizable: bool = True) -> int:
-        """Read the counter. Raises like ``add``.
+        """Read the counter. This raises the same errors as ``add``.
 
         Args:
             linearizable: If False, the read is as consistent as a plain ``Item.read``, and local at a member.
@@ -97,7 +101,7 @@ class Counter:
 
 
 def _checked(number: int) -> int:
-    # A subclass will do, such as the id of a job.
+    # A subclass of int is accepted, such as the id of a job.
     if isinstance(number, bool) or not isinstance(number, int) or not INTEGER_MIN <= number <= INTEGER_MAX:
         raise Refused(f"{number!r} is not a signed 64-bit integer, which is all that a counter takes")
     return int(number)

@@ -1,8 +1,9 @@
-"""Listings: what an operator may see of a tool, where its handle has no call that shows it without changing anything.
+"""Lets ``vsync inspect`` list the contents of tools whose handles have no read-only call for that.
 
-A tool adds its ``Listing``, and one entry serves them all, page by page. That entry is internal, so no filter knows its
-name. Instead, the filters are shown the request by which a client reads or uses the tool. So a service that refuses
-that request also refuses the listing, whether its filters name what they allow or what they forbid.
+Each such tool registers a ``Listing``, and one entry serves all listings, page by page. That entry is internal, so the
+service's access filters do not know its name. Instead, the filters are shown the request by which a client would read
+or use the tool. A service that refuses that request therefore also refuses the listing, whether its filters name what
+they allow or what they forbid.
 """
 
 from __future__ import annotations
@@ -28,23 +29,26 @@ LIST: Final = OWN + "list"
 
 Row = dict[str, Any]
 Position = tuple[Any, ...]
-"""The place of a row in its listing. It is the same at all members, and the empty one comes before all."""
+"""The sort key of a row in a listing. It is the same at all members. The empty tuple comes before every row."""
 
 
 class Listing(Protocol):
-    """What one member shows of one tool."""
+    """A read-only view of one tool's contents at one member, for ``vsync inspect``."""
 
     def counts(self) -> dict[str, int]:
-        """Return how much the tool holds of each kind."""
+        """Return the tool's summary figures by name, such as a queue's numbers of waiting and failed jobs."""
         ...
 
     def rows(self, part: str, after: Position) -> Iterable[tuple[Position, Row]]:
-        """Return the rows after a position, in order. The ``part`` is a prefix of their names, or their state."""
+        """Return the rows whose positions come after ``after``, in order, each paired with its position.
+
+        ``part`` selects the rows. Depending on the tool, it is a prefix of their names, or a state such as "failed".
+        """
         ...
 
 
 class Query(Struct, frozen=True):
-    """Asks one member for a page of rows; or without a ``part``, for the counts."""
+    """A request to one member for a page of a tool's listing. If ``part`` is None, it asks for the tool's counts."""
 
     member: Address
     tool: str
@@ -61,7 +65,7 @@ class Page(Struct, frozen=True):
 
 
 class Listings:
-    """The listings of one member."""
+    """The registry of one member's listings, which serves the requests of ``vsync inspect`` for them."""
 
     def __init__(self, member: MemberInterface) -> None:
         self._member = member
@@ -69,7 +73,11 @@ class Listings:
         member.add_entry(LIST, Entry(handler=self._asked, body=Query), None)
 
     def add(self, tool: str, listing: Listing, entry: str, body: object) -> None:
-        """Show a listing to those whose request to this entry, with this body, would pass the filters."""
+        """Register ``listing`` under the name ``tool``.
+
+        A client may see the listing only if the service's access filters would let that client call ``entry`` with
+        ``body``.
+        """
         self._tools[tool] = listing, entry, body
 
     def _asked(self, request: Request[Any]) -> Page | None:
@@ -87,7 +95,11 @@ class Listings:
 
 
 async def listed(caller: Caller, service: str, tool: str, part: str | None, after: Position = ()) -> Page:
-    """Ask one member, preferably at this node. Raises as a call does."""
+    """Fetch one page of a tool's listing from a member of ``service``, preferably a member at this node.
+
+    If ``part`` is None, the page has the tool's counts instead of rows. Raises the same errors as any call to a
+    service.
+    """
     watch = await caller.watches.of(service)
     while watch.members:
         member = min(watch.members, key=lambda each: each.site != caller.process.address.site)

@@ -1,11 +1,13 @@
-"""The changes that have left a map's history while a watch still has to read them. This does no I/O.
+"""Retains the changes that have left a map's history while a watch still has to read them. This does no I/O.
 
-The history has a fixed length. A bulk load can replace all of it before a watch has had its turn to read, even one that
-was waiting for the next change, and even if the load concerns other keys only. So a member notes each prefix that it is
-asked for. When the history drops a change under such a prefix, that goes to the prefix's *backlog*, until the readers
-have moved past it or have stopped asking. A prefix without changes costs nothing, so its watches are never compacted.
+The history has a fixed length. A bulk load can replace all of it before a watch has had its turn to read. That can
+happen even if the watch was waiting for the next change, or if the load concerns only other keys. So a member records
+each prefix that readers ask for. When the history drops a change under such a prefix, the change moves to that prefix's
+*backlog*. It stays there until the readers have moved past it, or have stopped asking. A prefix without changes costs
+nothing, so its watches never get ``Compacted``.
 
-Backlogs are not replicated: a member has them for the watches that read from it.
+Backlogs are cleaned up at regular intervals, called *periods*. They are not replicated: each member has them only for
+the watches that read from it.
 """
 
 from __future__ import annotations
@@ -26,14 +28,17 @@ BACKLOG_BYTES_MAX: Final = 1 << 25
 
 
 class Backlog:
-    """All changes under one prefix that the history has dropped, from the revision after ``start``."""
+    """The changes under one key prefix that a map's history has dropped, but that a watch may still need.
+
+    The backlog has every such change whose revision is greater than ``start``.
+    """
 
     def __init__(self, start: int, asked: int) -> None:
         self.rows: deque[Row] = deque()
         self.size = 0
         self.start = start
         self.needed_after = asked  # the earliest revision that was asked for in this period or the last
-        self.asked: int | None = asked  # the same, in this period only
+        self.asked: int | None = asked  # the earliest revision that was asked for in this period
 
     def note(self, revision: int) -> None:
         """Note that a reader needs the changes after this revision."""
@@ -41,7 +46,10 @@ class Backlog:
         self.needed_after = min(self.needed_after, revision)
 
     def since(self, prefix: str, revision: int) -> Iterator[Row]:
-        """The changes after a revision, under its own prefix or a longer one."""
+        """Iterate over the retained changes that come after ``revision`` and whose keys start with ``prefix``.
+
+        ``prefix`` is the backlog's own prefix, or a longer one.
+        """
         first = bisect_right(self.rows, revision, key=lambda row: row.revision)
         return (row for row in islice(self.rows, first, None) if row.key.startswith(prefix))
 
@@ -52,10 +60,13 @@ class Backlogs:
     def __init__(self) -> None:
         self.size = 0
         self._by_prefix: dict[str, Backlog] = {}
-        self._lengths: list[int] = []  # of these prefixes, the longest first
+        self._lengths: list[int] = []  # the distinct lengths of the prefixes, the longest first
 
     def note(self, prefix: str, revision: int, dropped: int) -> None:
-        """Note that a reader needs the changes after a revision. The history has ``dropped`` all up to that one."""
+        """Record that a reader needs the changes under ``prefix`` after ``revision``, creating a backlog if needed.
+
+        ``dropped`` is the last revision that the map's history has already dropped.
+        """
         if revision < dropped and (covering := self.covering(prefix, revision)):
             covering.note(revision)  # it may be that of a shorter prefix, which nobody else asks for any more
         if prefix in self._by_prefix:
@@ -65,11 +76,16 @@ class Backlogs:
             self._lengths = sorted({*self._lengths, len(prefix)}, reverse=True)
 
     def covering(self, prefix: str, revision: int) -> Backlog | None:
-        """Return the narrowest backlog that has all the dropped changes of a prefix after a revision."""
+        """Return a backlog that has all dropped changes under ``prefix`` after ``revision``, or None if there is none.
+
+        If several backlogs qualify, the one with the longest prefix is returned.
+        """
         return next((backlog for backlog in self._above(prefix) if backlog.start <= revision), None)
 
     def offer(self, row: Row) -> None:
-        """Keep a change that the history drops, if a reader may need it."""
+        """Add a change that the map's history is dropping to the backlog of each prefix whose readers may still need
+        it.
+        """
         if not self._by_prefix:
             return
         weight = _weight(row)
@@ -84,7 +100,11 @@ class Backlogs:
             self._shrink()
 
     def end_period(self, revision: int, is_awaited: Callable[[str], bool]) -> None:
-        """Forget what nobody has asked for since the last call. A watch that waits needs all after this revision."""
+        """Do the periodic cleanup: discard the changes and backlogs that no reader has asked for since the last call.
+
+        ``is_awaited`` says whether a watch is waiting on a prefix right now. Such a watch counts as asking for all
+        changes after ``revision``, the map's current revision.
+        """
         for prefix, backlog in list(self._by_prefix.items()):
             if backlog.asked is not None:
                 backlog.needed_after = backlog.asked
@@ -101,7 +121,10 @@ class Backlogs:
                 yield backlog
 
     def _shrink(self) -> None:
-        """The largest backlogs lose their oldest changes. Spare room keeps this from being repeated soon."""
+        """Drop the oldest changes of the largest backlogs, until the total size is back within the limit.
+
+        This shrinks to 7/8 of the limit, so that it need not run again soon.
+        """
         for backlog in sorted(self._by_prefix.values(), key=lambda each: each.size, reverse=True):
             while backlog.size and self.size > BACKLOG_BYTES_MAX * 7 // 8:
                 self._drop_oldest(backlog)
@@ -114,5 +137,9 @@ class Backlogs:
 
 
 def _weight(row: Row) -> int:
-    """A deletion takes less memory than its key did. It is free, so that one of a whole map fits, however large."""
+    """Return how many bytes a change counts towards the limit on the size of backlogs.
+
+    A deletion counts as 0, since it takes less memory than the deleted key did. So the deletion of a whole map always
+    fits, however large the map is.
+    """
     return 0 if row.value is None else row.size + ROW_BYTES

@@ -1,11 +1,11 @@
 """The replicated data of a ``Map``: values by key, their owners and lifetimes, and the recent changes. It does no I/O.
 
-Each change of a key has the next revision. The data knows only how long a key may live. Members measure that time on
-their own clocks, and the oldest ends the key by an update, so it ends at the same revision everywhere.
+Each change of a key gets the next revision. The data knows only how long a key may live. Members measure that time on
+their own clocks, and the oldest member expires the key with an update. So the key ends at the same revision everywhere.
 
-All changes that one update makes are a *transaction*: the map has no state in between. Where a transaction ends, and
-the ``countdown`` of long lifetimes, decide no change. They are optional fields at the end of a row, which the
-checkpoints of releases up to 0.3.0 lack.
+All changes that one update makes are a *transaction*: no reader sees the map between them. A row also records where its
+transaction ends, and how much of a long lifetime has passed (see ``countdown``). Neither affects the outcome of an
+update. Both are optional fields at the end of the row, which the checkpoints of releases up to 0.3.0 lack.
 
 Spec: Ownership (Reap).
 """
@@ -32,13 +32,16 @@ from vsync.tools.members.replica import Snapshot
 
 FORMAT: Final = "vsync map 1"
 TURNOVER_MAX: Final = 0.25
-"""Quiet watches move on after so much of the history, so that another member can continue them if theirs fails."""
+"""The fraction of the history that may be replaced before all idle watches are woken to advance their cursors.
+
+If a watch's member fails, its cursor is then still recent enough for another member to continue the watch.
+"""
 RENEWAL_SECONDS: Final = 60
 """After a restart of the service, a key has this long to be renewed, or its whole lifetime if that is shorter."""
 
 
 class Row(Struct, frozen=True, array_like=True, gc=False):
-    """A key as a change has left it. A ``value`` of None is a deletion."""
+    """The state of one key of a map after a change. A ``value`` of None means that the key was deleted."""
 
     key: str
     value: bytes | None
@@ -50,43 +53,55 @@ class Row(Struct, frozen=True, array_like=True, gc=False):
 
     @property
     def size(self) -> int:
-        """The bytes of its key and value."""
+        """The total size of the key and the value, in bytes."""
         return len(self.key.encode()) + len(self.value or b"")
 
 
 class Put(Struct, array_like=True, gc=False, tag=0):
-    """Set or delete a key, if it has the ``expected`` value or revision (0 if absent). None expects nothing."""
+    """An update that sets one key of a map, or deletes the key if ``value`` is None.
+
+    ``expected`` makes the update conditional. Bytes are the value that the key must have, and an int is the revision
+    that it must have, with 0 for an absent key. With None, there is no such condition.
+    """
 
     key: str
     value: bytes | None
     expected: bytes | int | None
     owner: str
     ttl: float
-    nonce: float  # that of the first change tells this map from an earlier one whose state was lost
-    present: bytes | None = None  # the value that it must have, besides a revision, which a later map gives again
+    # The nonce of a map's first change becomes its epoch, which distinguishes it from an earlier map that was lost.
+    nonce: float
+    # A value that the key must also have. A revision alone is not enough: a map that lost its state reuses revisions.
+    present: bytes | None = None
 
 
 class Expire(Struct, array_like=True, tag=1):
-    """Delete the keys that still have these revisions. Or advance the ``countdown``."""
+    """An update that deletes the keys whose ``ttl`` is over, unless they have changed since the given revisions.
+
+    With ``elapsed_ms``, it records that so much time has passed, so that lifetimes can continue after a restart.
+    """
 
     keys: list[tuple[str, int]]
     elapsed_ms: int | None = None
 
 
 class Reap(Struct, array_like=True, tag=2):
-    """Delete the keys of an owner."""
+    """An update that deletes the ephemeral keys of a session that has ended. ``owner`` is the session's name."""
 
     owner: str
 
 
 class Trim(Struct, array_like=True, tag=3):
-    """Note that the changes up to this revision are old."""
+    """An update that drops changes up to ``revision`` from the map's history, as far as the history is too large."""
 
     revision: int
 
 
 class Condition(Struct, frozen=True, array_like=True, gc=False):
-    """A key must have this revision (0 if absent), and this value. None expects nothing."""
+    """A precondition of a transaction: the key must have this revision and this value.
+
+    The revision 0 means that the key must be absent. A field that is None is not checked.
+    """
 
     key: str
     revision: int | None
@@ -94,7 +109,7 @@ class Condition(Struct, frozen=True, array_like=True, gc=False):
 
 
 class Transact(Struct, array_like=True, tag=4):
-    """Set or delete several keys as ``Put`` does, if all conditions hold."""
+    """An update that atomically sets several keys, if all ``conditions`` hold. A value of None deletes its key."""
 
     conditions: list[Condition]
     values: dict[str, bytes | None]
@@ -110,7 +125,7 @@ class DeletePrefix(Struct, array_like=True, tag=5):
 
 
 class EditingTransact(Transact, tag=6):
-    """Like ``Transact``, but these keys keep their owners and the lengths of their lifetimes."""
+    """A ``Transact`` in which the keys listed in ``edited`` keep their owners and the lengths of their lifetimes."""
 
     edited: list[str]
 
@@ -125,21 +140,27 @@ class Get(Struct, array_like=True, gc=False, tag=0):
 
 
 class Scan(Struct, array_like=True, tag=1):
-    """Read the keys with a prefix, after a key if one is given."""
+    """A query for one page of the keys that start with ``prefix``.
+
+    The page begins behind the key ``after``, if given.
+    """
 
     prefix: str
     after: str | None
 
 
 class Since(Struct, array_like=True, tag=2):
-    """Read the changes of the keys with a prefix after a revision. None only asks for the revision."""
+    """A query for the changes under ``prefix`` after ``revision``. With None, it asks only for the current revision."""
 
     prefix: str
     revision: int | None
 
 
 class Page(Struct, array_like=True):
-    """The answer to a query, and the map's revision. ``rows`` is None if the history lacks the changes."""
+    """A map's answer to a query: one page of rows, with the map's current revision.
+
+    ``rows`` is None if the query asked for changes that the map no longer has.
+    """
 
     rows: list[Row] | None
     is_last: bool
@@ -148,27 +169,33 @@ class Page(Struct, array_like=True):
 
     @property
     def reached(self) -> int:
-        """The revision up to which a page of changes has all of them."""
+        """The revision up to which this page of changes is complete, and after which the reader should continue."""
         return self.revision if self.is_last or not self.rows else self.rows[-1].revision
 
 
 class MapData:
-    """Its ``lifetimes``, and the backlogs of its history, are not replicated."""
+    """The state machine of a ``Map``, of which each member has a replica.
+
+    The timers in ``lifetimes`` and the backlogs of the history are local to the member, and are not replicated.
+    """
 
     def __init__(self, signals: Signals, history: int, lifetimes: Lifetimes) -> None:
         self.rows: dict[str, Row] = SortedDict()
-        self.owners: dict[str, set[str]] = {}  # their keys
+        self.owners: dict[str, set[str]] = {}  # the ephemeral keys of each session, by the session's name
         self.revision = 0
         self.epoch: float | None = None
         self.history = History(history)
-        self.countdown = Countdown()  # of the lifetimes that are longer than the time for a renewal
+        self.countdown = Countdown()  # tracks only the lifetimes that are longer than RENEWAL_SECONDS
         self._turnover = 0.0  # the part of the history that is new since all watches were last woken
         self._signals, self.lifetimes = signals, lifetimes
 
     def update(self, change: Change) -> int:
-        """Return the revision of a ``Put``, or 0 if it has changed nothing.
+        """Apply a change to the map, and return a number that depends on the kind of change.
 
-        For ``Transact``, return 1 if its conditions held; and for ``DeletePrefix``, the number of keys.
+        - ``Put`` returns its new revision, or 0 if it has changed nothing.
+        - ``Transact`` returns 1 if its conditions held, and otherwise 0.
+        - ``DeletePrefix`` returns the number of deleted keys.
+        - Any other change returns the map's revision.
         """
         match change:
             case Put(key, value, expected, owner, ttl, nonce, present):
@@ -199,13 +226,18 @@ class MapData:
         return self.revision
 
     def adds_nothing(self, change: Change) -> bool:
-        """Whether a change is taken during a space alarm: it sets no value."""
+        """Return whether ``change`` sets no value. Such a change is allowed even when a disk is nearly full."""
         if isinstance(change, Transact):
             return all(value is None for value in change.values.values())
         return not isinstance(change, Put) or change.value is None
 
     def only_renews(self, change: Change) -> bool:
-        """Whether all values that a change sets are those that keys with a lifetime have, and they keep a lifetime."""
+        """Return whether ``change`` merely renews the ``ttl`` of keys, which is allowed even when a disk is nearly
+        full.
+
+        A write is a renewal if the key already has that value and a ``ttl``, and will still have a ``ttl``. The change
+        may also delete keys.
+        """
         if not isinstance(change, Put | Transact):
             return False
         values = {change.key: change.value} if isinstance(change, Put) else change.values
@@ -218,7 +250,11 @@ class MapData:
         return all(value is None or is_renewal(key, value) for key, value in values.items())
 
     def begin_era(self, era: int) -> None:
-        """Skip the revisions that lost changes may have had. No watch continues across that gap."""
+        """Jump to the first revision of a new era, because updates may have been lost and their revisions must not
+        recur.
+
+        This also clears the history, so that no watch can continue across the gap.
+        """
         self._signals.wake_all(self.revision)
         self.revision = max(self.revision + 1, first_count(era))
         self.history = History(self.history.length_max)
@@ -230,7 +266,8 @@ class MapData:
             case Get(key):
                 rows = [self.rows[key]] if key in self.rows else []
             case Scan(prefix, after):
-                self._note_reader(prefix, self.revision)  # its next pages need the changes since, and so may a watch
+                # The scan's later pages need the changes from now on, and so may a watch that follows the scan.
+                self._note_reader(prefix, self.revision)
                 rows, is_last = page_of(map(self.rows.__getitem__, self._keys(prefix, after)), _size)
             case Since(prefix, None):
                 self._note_reader(prefix, self.revision)
@@ -248,7 +285,7 @@ class MapData:
         return any(self.history.since(topic, since))
 
     def is_current(self, key: str, revision: int) -> bool:
-        """Whether this is still the last change of a key that exists."""
+        """Return whether ``key`` exists, and was last changed at ``revision``."""
         return key in self.rows and self.rows[key].revision == revision
 
     def checkpoint(self) -> Snapshot:
@@ -267,7 +304,8 @@ class MapData:
             for row in decoder_of(list[Row])(rows):
                 if kind == "rows":
                     self._insert(row)
-                elif row.following is None:  # in an old checkpoint: the only state known to be whole is the last
+                # An old checkpoint does not say where transactions end, so its history counts as one.
+                elif row.following is None:
                     self.history.add(replace(row, following=self.revision - row.revision))
                 else:
                     self.history.add(row)
@@ -325,7 +363,7 @@ class MapData:
         return keys_with(self.rows, prefix, after)
 
     def _keeps(self, prefix: str, revision: int) -> bool:
-        """Whether it has all changes of a prefix after a revision."""
+        """Return whether this replica can still supply all changes under ``prefix`` after ``revision``."""
         if revision < self.revision - len(self.history.rows):
             return self.history.backlogs.covering(prefix, revision) is not None
         return revision <= self.revision
@@ -335,12 +373,15 @@ class MapData:
 
 
 def holds(condition: Condition, row: Row | None) -> bool:
-    """Whether a condition holds for the row of its key."""
+    """Return whether a key meets ``condition``. ``row`` is the key's current row, or None if the key is absent."""
     return is_as_expected(row, condition.revision) and is_as_expected(row, condition.value)
 
 
 def is_as_expected(row: Row | None, expected: bytes | int | None) -> bool:
-    """Whether a key has a revision, or a value."""
+    """Return whether a key's ``row`` matches ``expected``, which is an encoded value or a revision.
+
+    An absent key has the row None and the revision 0. If ``expected`` is None, any row matches.
+    """
     if not isinstance(expected, bytes):
         return expected in (None, row.revision if row else 0)
     return row is not None and are_equal(row.value or b"", expected)

@@ -1,4 +1,9 @@
-"""Which map a revision belongs to. One whose state was lost gives the same revisions again, in another *epoch*."""
+"""Detects revisions that date from before a map lost its state.
+
+A map without a log begins again at revision 0 when all its members have failed, and so reuses its revisions. Each such
+life of a map is an *epoch*, which is identified by the nonce of its first change. This has nothing to do with the
+epochs of the multicast protocols.
+"""
 
 from __future__ import annotations
 
@@ -7,24 +12,30 @@ from collections import OrderedDict
 from typing import Final
 
 LOST: Final = -math.inf
-"""An epoch that no map has."""
+"""A value that matches no map's epoch. A watch that expects it raises ``Compacted``."""
 REPEATED_MAX: Final = 10_000
 
 
 class Epochs:
-    """What one handle knows of the revisions that it has returned.
+    """Tracks whether the revisions that a map's handle has returned date from before the map lost its state.
 
-    A revision that a lost map had reached counts as one of that map, unless the handle has lately returned it again for
-    the same keys. So a doubt costs a scan, and never a change.
+    Suppose that the map reached revision 50, lost its state, and began a new life (*epoch*) at revision 0. A watch
+    after revision 20 is now ambiguous. We assume that it means the old epoch, unless this handle has recently returned
+    20 again for the same keys. A wrong assumption only costs the application a new scan, and never makes it miss a
+    change.
     """
 
     def __init__(self) -> None:
         self._epoch: float | None = None
         self._reached = self._lost = 0  # the greatest revision of this epoch, and of the earlier ones
-        self._repeated = OrderedDict[tuple[str, int], None]()  # prefixes or keys, and revisions
+        # The pairs of a prefix (or key) and a revision that were returned in this epoch, but that a lost epoch had too.
+        self._repeated = OrderedDict[tuple[str, int], None]()
 
     def note_epoch(self, epoch: float | None) -> None:
-        """Note the epoch of a reply. A map has none before its first change."""
+        """Record the epoch in a map's reply. A new epoch means that the map has lost its state and begun again.
+
+        ``epoch`` is None if the map has not had any change yet.
+        """
         if epoch is not None and epoch != self._epoch:
             if self._epoch is not None:
                 self._lost, self._reached = max(self._lost, self._reached), 0
@@ -32,7 +43,10 @@ class Epochs:
             self._epoch = epoch
 
     def note_revision(self, prefix: str, revision: int, epoch: float | None = None) -> None:
-        """Note that a revision is returned for a prefix or key. It is of the latest epoch unless one is given."""
+        """Record that the handle is returning ``revision`` to the application, for a prefix or a key.
+
+        ``epoch`` identifies the life of the map in which the revision was made. The default is the latest one.
+        """
         if epoch is not None and epoch != self._epoch:
             self._lost = max(self._lost, revision)
             return
@@ -44,7 +58,11 @@ class Epochs:
                 self._repeated.popitem(last=False)
 
     def epoch_of(self, prefix: str, revision: int) -> float | None:
-        """The epoch that a watch of a prefix after this revision continues; None if any will do, or it is unknown."""
+        """Return the epoch (the life of the map) that a watch of ``prefix`` after ``revision`` must read from.
+
+        The result is ``LOST`` if the revision may date from before the map lost its state. It is None if the revision
+        is 0, or is greater than any that this handle has returned. The watch then accepts any epoch.
+        """
         if 0 < revision <= self._lost:
             is_repeated = any((prefix[:length], revision) in self._repeated for length in range(len(prefix) + 1))
             return self._epoch if is_repeated else LOST

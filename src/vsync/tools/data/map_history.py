@@ -17,13 +17,16 @@ if TYPE_CHECKING:
 
 HISTORY_BYTES_MAX: Final = 1 << 25
 OLD_BYTES_MAX: Final = 1 << 21
-"""Old changes stay only while the history is no larger than this, so that deleted values leave memory and logs."""
+"""The size above which the history drops its old changes, so that deleted values leave the memory and the logs."""
 UNINDEXED_MAX: Final = 16
-"""A watch that is at most so many changes behind reads them all."""
+"""The number of changes up to which a watch scans them all, instead of using the index by key."""
 
 
 class History:
-    """The ``rows`` of consecutive revisions. Reads build an index by key, so a map without watches pays for none."""
+    """The most recent changes of a map, with consecutive revisions, from which watches read.
+
+    An index by key is built only when a read needs it, so a map without watches does not pay for one.
+    """
 
     def __init__(self, length_max: int) -> None:
         self.rows: dict[int, Row] = {}
@@ -31,14 +34,14 @@ class History:
         self.size = 0
         self.length_max = length_max
         self._last = 0
-        self._index = SortedList()  # keys and revisions
+        self._index = SortedList()  # pairs of a key and a revision
         self._indexed = range(0)
 
     def add(self, row: Row) -> None:
-        """Add the next change, and drop the oldest ones beyond the limits.
+        """Append the next change, and drop the oldest changes if the history has become too long or too large.
 
-        A transaction counts as one change until the others have replaced it. Otherwise a large one would push its own
-        beginning out, and no watch could read it.
+        A large transaction may exceed the limits until later changes displace it. Otherwise the transaction would push
+        out its own beginning, and no watch could read it.
         """
         self.rows[row.revision], self._last = row, row.revision
         self.size += row.size + ROW_BYTES
@@ -53,12 +56,17 @@ class History:
         return self.size > OLD_BYTES_MAX and self._last - len(self.rows) < revision
 
     def trim(self, revision: int) -> None:
-        """Drop changes up to a revision, as far as the history is large."""
+        """Drop the oldest changes, up to ``revision`` at most, until the history is no larger than
+        ``OLD_BYTES_MAX``.
+        """
         while self.can_trim(revision):
             self._drop_oldest()
 
     def since(self, prefix: str, revision: int) -> Iterator[Row]:
-        """The changes of the keys with a prefix after a revision. The history or a backlog must reach back to that."""
+        """Iterate over the changes after ``revision`` whose keys start with ``prefix``.
+
+        The caller must have checked that none of these changes has been discarded.
+        """
         dropped = self._last - len(self.rows)
         later = range(max(revision, dropped) + 1, self._last + 1)
         rows = map(self.rows.__getitem__, self._narrowed(later, prefix))
@@ -68,7 +76,11 @@ class History:
         return matching
 
     def _is_spared(self, end: int) -> bool:
-        """Whether the transaction that ends with this revision stays, although the history is beyond its limits."""
+        """Return whether to keep the oldest transaction, although the history exceeds its limits.
+
+        ``end`` is the transaction's last revision. The newest transaction is always kept. An older one counts as a
+        single change towards the limit on length, but in full towards the limit on bytes.
+        """
         later = self._last - end
         return later <= 0 or (later < self.length_max and self.size <= HISTORY_BYTES_MAX)
 
@@ -78,7 +90,11 @@ class History:
         self.backlogs.offer(row)
 
     def _narrowed(self, revisions: range, prefix: str) -> Iterable[int]:
-        """Leave out the revisions of other prefixes, if that is less work than to read them."""
+        """Return the ``revisions`` that may have changed a key under ``prefix``.
+
+        This uses the index by key if that is cheaper than a scan. Otherwise it returns all ``revisions``, so the caller
+        must still check each key.
+        """
         if len(revisions) <= UNINDEXED_MAX or not (stem := prefix.rstrip(chr(sys.maxunicode))):
             return revisions
         self._extend_index(revisions)

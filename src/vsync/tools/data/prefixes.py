@@ -8,7 +8,10 @@ from typing import Any
 
 
 def keys_with(sorted_keys: Any, prefix: str, after: str | None = None) -> Iterator[str]:
-    """Iterate over those of a sorted container that have a prefix; only those after a key, if one is given."""
+    """Iterate over the keys that start with ``prefix`` in a ``SortedDict`` or a similar sorted container.
+
+    If ``after`` is given, the iteration begins after that key.
+    """
     if after is None or after < prefix:
         keys = sorted_keys.irange(prefix)
     else:

@@ -1,14 +1,18 @@
 """The replicated data of a ``Queue``: its jobs, and the claims of workers. It does no I/O.
 
-A worker claims the next job under a ticket of its own. If there is none, the claim waits in line, and is *offered* one
-later; the worker then repeats its ``Take``. Only a ``Take`` starts an attempt, so a worker that fails while it waits
-uses up none. All changes of workers are idempotent, and can be repeated after a restart of the service.
+A *claim* is a worker's request for one job, and its *ticket* is a unique name that the worker has chosen for it. If no
+job is ready, the claim waits in line, and is *offered* one later. The worker then repeats its ``Take``. Only a ``Take``
+starts an attempt, so a worker that fails while it waits uses up none. All changes of workers are idempotent, and can be
+repeated after a restart of the service.
 
-Logs have every kind of change that a release has sent, so a released kind keeps its exact effect, and a new effect gets
-a new kind. ``Take``, ``Retry`` and ``Postpone`` are no longer sent, and stay for those logs.
+A job's *place* is a sequence number that orders the jobs of one priority. A job is *given back* if its worker was
+interrupted. Such a job keeps its place, and the attempt does not count.
 
-The errors of attempts and the ``countdown`` of delays decide no change. They are optional fields at the end of a row,
-which the logs of releases up to 0.3.0 lack.
+Existing logs contain every kind of change that any release has sent. So a released kind keeps its exact effect, and a
+new effect gets a new kind. ``Take``, ``Retry`` and ``Postpone`` are no longer sent, and stay for those logs.
+
+The errors of attempts and the ``countdown`` of delays never affect the outcome of an update. They are optional fields
+at the end of a row, which the logs of releases up to 0.3.0 lack.
 
 Spec: Ownership (Take, Settle, Reap).
 """
@@ -38,19 +42,25 @@ FORMAT: Final = "vsync queue 2"
 FIRST_FORMAT: Final = "vsync queue 1"
 """Releases up to 0.12.0 have stored a queue under this name if it had only ready, claimed and failed jobs."""
 JOB, KEY = "job ", "key "
-"""The prefixes of the two kinds of lifetimes. The version of each is the id of a job, or its place."""
+"""The prefixes in the names of a queue's timers: ``JOB`` for a job's delay, and ``KEY`` for a remembered key.
+
+The version of a delay's timer is the job's ``place``, and the version of a key's timer is the job's id.
+"""
 
 WORKER_LOST: Final = "the session of its worker has ended, as by a crash"
-"""The error of a job that has lost its last attempt in that way."""
+"""The error that is recorded for a job whose last attempt ended because the worker's session was lost."""
 TOKENS_PER_RETRY: Final = 8
-"""A retry rounds the uncounted attempts of a job up to a multiple of this. So the remainder says how often the job has
-been given back since."""
+"""The modulus with which a job's count of uncounted attempts also encodes how often the job was given back.
+
+``Queue.retry`` rounds the count up to a multiple of this number. So the remainder is the number of times that the job
+has been given back since.
+"""
 
 Outcome = Literal["done", "failed", "unused"]
 
 
 class Stored(Struct, frozen=True, array_like=True, gc=False):
-    """A job. Among those of its priority, the one with the smallest ``place`` comes first."""
+    """A job as the queue stores it. Among jobs of equal priority, the smallest ``place`` is served first."""
 
     id: int
     body: bytes
@@ -68,19 +78,22 @@ class Taken(Stored, frozen=True):
 
     @property
     def times_given_back(self) -> int:
-        """How often the job has been given back since it was put or retried."""
+        """How often an interrupted worker has returned the job to the queue since the job was put or retried."""
         uncounted = self.token % (1 << COUNT_BITS) - self.attempts
         return uncounted % TOKENS_PER_RETRY
 
 
 class Failed(Stored, frozen=True):
-    """A job that has used up its attempts, with the ``error`` of the last. In an old log, that is empty."""
+    """A job that has used up its attempts. ``error`` describes the last failure, but is empty in old logs."""
 
     error: str = ""
 
 
 class Claim(Struct, array_like=True, gc=False):
-    """A worker's wish for one job. It waits while ``job`` is None."""
+    """A worker's request for one job. ``job`` is None while the worker waits in line.
+
+    ``ticket`` is the claim's unique name, and ``owner`` is the session whose end cancels the claim.
+    """
 
     ticket: str
     owner: str
@@ -89,7 +102,10 @@ class Claim(Struct, array_like=True, gc=False):
 
 
 class Delayed(Struct, frozen=True, array_like=True, gc=False):
-    """A job that becomes ready after so many seconds. It has an ``error`` if it waits after a failed attempt."""
+    """A job that becomes ready after a delay of ``seconds``.
+
+    If the delay follows a failed attempt, ``error`` says why.
+    """
 
     job: Stored
     seconds: float
@@ -98,7 +114,10 @@ class Delayed(Struct, frozen=True, array_like=True, gc=False):
 
 
 class Remembered(Struct, frozen=True, array_like=True, gc=False):
-    """A recent put with a key. For so many seconds, another with this key and the same body is a retry of it."""
+    """The record of a recent put with a key, which is used to detect duplicates.
+
+    For ``seconds``, another put with the same key and the same body counts as a retry, and adds no job.
+    """
 
     key: str
     id: int
@@ -117,21 +136,25 @@ class Put(Struct, array_like=True, gc=False, tag=0):
 
 
 class Take(Struct, array_like=True, gc=False, tag=1):
-    """Make a claim, or start the job that it was offered."""
+    """An update by which a worker asks for a job. ``ticket`` is the unique name of this request.
+
+    If no job is ready, the request waits in line. The worker sends the same update again to start the job that it is
+    offered later.
+    """
 
     ticket: str
     owner: str
 
 
 class Settle(Struct, array_like=True, gc=False, tag=2):
-    """End a claim."""
+    """An update that ends the worker's claim named ``ticket``: its job is done, has failed, or was not used."""
 
     ticket: str
     outcome: Outcome
 
 
 class Reap(Struct, array_like=True, tag=3):
-    """End the claims of a session that is over."""
+    """An update that ends all claims on jobs by a session that has ended. ``owner`` is the session's name."""
 
     owner: str
 
@@ -143,20 +166,20 @@ class Discard(Struct, array_like=True, tag=4):
 
 
 class TimedPut(Put, tag=5):
-    """Like ``Put``, but delay the job, and remember its key, for so many seconds each."""
+    """A ``Put`` that delays its job for ``delay`` seconds, and detects duplicates of it for ``remember`` seconds."""
 
     delay: float
     remember: float
 
 
 class GiveBack(Struct, array_like=True, gc=False, tag=6):
-    """End a claim. Its job keeps its place, and the attempt does not count."""
+    """An update by which a worker returns its job. The job keeps its position, and the attempt does not count."""
 
     ticket: str
 
 
 class Fail(Struct, array_like=True, gc=False, tag=7):
-    """End a claim whose attempt has failed, and delay the next attempt by so many seconds."""
+    """An update by which a worker reports a failed attempt. The job's next attempt waits for ``delay`` seconds."""
 
     ticket: str
     delay: float
@@ -164,20 +187,24 @@ class Fail(Struct, array_like=True, gc=False, tag=7):
 
 
 class Retry(Struct, array_like=True, tag=8):
-    """Queue a job again that has used up its attempts."""
+    """An update that puts a job back into the queue after the job has used up its attempts."""
 
     id: int
 
 
 class Expire(Struct, array_like=True, tag=9):
-    """End the delays, and forget the keys, that still have these versions. Or advance the ``countdown``."""
+    """An update that makes delayed jobs ready, and forgets remembered keys, when their timers have run out.
+
+    ``keys`` has the name and the version of each timer. A timer that has been replaced since is ignored. With
+    ``elapsed_ms``, the update records that so much time has passed, so that timers can continue after a restart.
+    """
 
     keys: list[tuple[str, int]]
     elapsed_ms: int | None = None
 
 
 class TakeInSession(Take, tag=10):
-    """Like ``Take``, but once the claim has a job, it belongs to this session."""
+    """A ``Take`` whose claim passes from ``owner`` to ``session`` as soon as the worker gets a job."""
 
     session: str
 
@@ -187,24 +214,30 @@ class ReportingPut(TimedPut, tag=11):
 
 
 class Cancel(Struct, array_like=True, gc=False, tag=12):
-    """Forget a job that is ready or delayed, and its key."""
+    """An update that removes a ready or delayed job from the queue, and frees the job's key."""
 
     id: int
 
 
 class RetryAfresh(Retry, tag=13):
-    """Like ``Retry``, and the job counts as never given back."""
+    """A ``Retry`` that also resets the count of how often interrupted workers have returned the job."""
 
 
 class Postpone(Struct, array_like=True, gc=False, tag=14):
-    """End a claim at the cost of the job's place, but not of an attempt. The job waits so many seconds."""
+    """An update by which a worker returns its job, which goes to the back of the queue after ``delay`` seconds.
+
+    The attempt does not count.
+    """
 
     ticket: str
     delay: float
 
 
 class Demote(Struct, array_like=True, gc=False, tag=15):
-    """Like ``Postpone``, or with an ``error`` like ``Fail``. The job's priority also drops to the lowest in line."""
+    """An update by which a worker returns its job, which goes behind all ready jobs after ``delay`` seconds.
+
+    The job's priority drops to the lowest among the ready jobs. The attempt counts as failed only if ``error`` is set.
+    """
 
     ticket: str
     delay: float
@@ -212,7 +245,7 @@ class Demote(Struct, array_like=True, gc=False, tag=15):
 
 
 class ForgettingPut(ReportingPut, tag=16):
-    """Like ``ReportingPut``, but first forget the key's last job if that has ended."""
+    """A ``ReportingPut`` that adds its job even if a finished job with the same key is still remembered."""
 
 
 ChangeOfPut = Put | TimedPut | ReportingPut | ForgettingPut
@@ -221,7 +254,11 @@ Change = ChangeOfPut | ChangeOfWorker | Reap | Discard | Retry | RetryAfresh | C
 
 
 class QueueData:
-    """Each job is in one place: ``ready``, ``delayed``, a claim, or ``failed``. ``lifetimes`` is not replicated."""
+    """The state machine of a ``Queue``, of which each member has a replica.
+
+    Each job is in exactly one of ``ready``, ``delayed``, ``claims`` and ``failed``. The timers in ``lifetimes`` are
+    local to the member, and are not replicated.
+    """
 
     revision = 0
 
@@ -232,16 +269,22 @@ class QueueData:
         self.failed: dict[int, Failed] = SortedDict()
         self.remembered: dict[str, Remembered] = {}
         self.uncounted: dict[int, int] = {}  # by job: the attempts that have had a token, but do not count
-        self.owners: dict[str, dict[str, None]] = {}  # their tickets
+        self.owners: dict[str, dict[str, None]] = {}  # the tickets of each session's claims, by the session's name
         self.countdown = Countdown()
         self._waiting: OrderedDict[str, Claim] = OrderedDict()
-        self._keys: dict[str, int] = {}  # of the jobs that are ready, delayed or claimed
+        self._keys: dict[str, int] = {}  # the id of the job with each key, if it is ready, delayed or claimed
         self._line = SortedList()  # the ``_position`` of each job that is ready
         self._last = 0  # the last id or place
         self._signals, self.lifetimes = signals, lifetimes
 
     def update(self, change: Change) -> Stored | int | tuple[int, bool] | None:
-        """Return the id for a put, the job for ``Take`` if it has one, and the id of a named job if it was there."""
+        """Apply a change to the queue, and return a result that depends on the kind of change.
+
+        - A put returns the job's id. A ``ReportingPut`` also returns whether the job was added.
+        - ``Take`` returns the worker's job, or None if the worker has to wait.
+        - ``Discard``, ``Retry`` and ``Cancel`` return the job's id, or None if they found no such job.
+        - Any other change returns None.
+        """
         result: int | tuple[int, bool] | None = None
         match change:
             case ReportingPut():
@@ -283,22 +326,35 @@ class QueueData:
         return result
 
     def adds_nothing(self, change: Change) -> bool:
-        """Whether a change is taken during a space alarm: all but new jobs, so that workers can empty the queue."""
+        """Return whether ``change`` is allowed when a disk is nearly full.
+
+        Everything but a new job is allowed, so that workers can empty the queue.
+        """
         return not isinstance(change, Put)
 
     def begin_era(self, era: int) -> None:
-        """Skip the ids that lost jobs may have had, and with them the tokens of lost attempts."""
+        """Jump to the first job id of a new era, because jobs may have been lost and their ids must not recur.
+
+        Fencing tokens are derived from the same counter, so the tokens of lost attempts do not recur either.
+        """
         self._last = max(self._last, first_count(era))
 
     def read(self, query: int | None) -> tuple[int, int, int] | tuple[list[Failed], bool]:
-        """Count the jobs; or return a page of the failed ones after an id."""
+        """Return the numbers of ready, taken and failed jobs, or a page of the failed jobs.
+
+        If ``query`` is None, the result is the three numbers. Otherwise ``query`` is the job id after which the page
+        begins, and the result is the page and whether it is the last.
+        """
         if query is None:
             return len(self.ready) + len(self.delayed), len(self.claims) - len(self._waiting), len(self.failed)
         by_id: Any = self.failed
         return page_of((self.failed[id] for id in by_id.irange(query + 1)), _size)
 
     def line_after(self, position: tuple[int, ...]) -> Iterable[tuple[int, int, int]]:
-        """The positions of the ready jobs behind this one, in order. Each ends with the id of its job."""
+        """Iterate over the sort keys of the ready jobs, in the order of service, beginning behind ``position``.
+
+        A sort key is the tuple ``(-priority, place, id)``.
+        """
         later: Iterable[tuple[int, int, int]] = self._line.irange(position, inclusive=(False, True))
         return later
 
@@ -336,7 +392,10 @@ class QueueData:
                 load(row)
 
     def _put(self, put: Put) -> tuple[int, bool]:
-        """Return the id of the job, or of the one that has its key; and whether it was added."""
+        """Add a job unless it is a duplicate by its key.
+
+        Return the new or earlier job's id, and whether a job was added.
+        """
         if put.key in self._keys:
             return self._keys[put.key], False
         earlier = self.remembered.get(put.key)
@@ -378,7 +437,12 @@ class QueueData:
         *,
         demotes: bool = False,
     ) -> None:
-        """A job keeps its place, unless it has failed or is postponed: that might repeat, and block the rest."""
+        """End the worker's claim named ``ticket``, and finish or requeue its job according to ``outcome``.
+
+        A failed or postponed job goes to the back of the queue, since it might otherwise block the other jobs by
+        failing again and again. Any other unfinished job keeps its position. A job without attempts left moves to
+        ``failed``. The outcome None means that the worker's session has ended.
+        """
         if not (claim := self.claims.pop(ticket, None)):
             return
         if self._waiting.pop(ticket, None):

@@ -11,11 +11,17 @@ from vsync.tools.data.queue_data import JOB, TOKENS_PER_RETRY, Claim, QueueData,
 from vsync.tools.members.service_clock import Deadlines
 
 STATES: Final = ("taken", "failed", "delayed", "waiting")
-"""In the order in which they are shown: a backlog may be long, and its cause is among the others."""
+"""The states of jobs, in the order in which they are shown.
+
+Waiting jobs come last, because they may be many, and the reason why they wait is found among the others.
+"""
 
 
 class QueueListing:
-    """Waiting jobs are listed in the order in which workers will get them, and the others by id."""
+    """Lists the jobs of a queue for ``vsync inspect``.
+
+    Waiting jobs are listed in the order in which workers will get them, and all other jobs by id.
+    """
 
     def __init__(self, hosted: Hosted[QueueData]) -> None:
         self._hosted = hosted
@@ -50,7 +56,7 @@ class QueueListing:
 
 
 def job_row(job: Stored, state: str, error: str = "") -> Row:
-    """Return the fields that jobs have in every state."""
+    """Return the row that ``vsync inspect`` shows for a job, with the fields that are common to all states."""
     return {
         "id": job.id,
         "state": state,

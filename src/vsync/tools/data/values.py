@@ -1,7 +1,7 @@
-"""Values as they are stored: bytes, whose type only their writers and readers check.
+"""Checks and compares stored values. A value is stored as bytes, and only its writers and readers check its type.
 
-Members may belong to two releases of an application, with different types. If they checked types, an update could raise
-at some of them only, and those would be excluded. So they check only what no release of the application can change.
+Members may run two releases of an application, with different types. If members checked types, an update could raise at
+only some of them, and those would be excluded. So members check only what no release of the application can change.
 """
 
 from __future__ import annotations
@@ -24,14 +24,18 @@ R = TypeVar("R")
 
 
 def checked_value(what: str, value: object, decode: Callable[[bytes], Any]) -> bytes:
-    """Return the encoding of a value. Raises ``Refused`` if it is too large, or does not have the caller's type."""
+    """Encode ``value`` for storage.
+
+    Raises ``Refused`` if the value is too large, or if ``decode``, the decoder for the caller's type, rejects it.
+    ``what`` names the value in the error message.
+    """
     _check_size(what, data := bytes(raw(value)))
     decoded(what, data, decode)
     return data
 
 
 def check_encoded(what: str, data: bytes) -> None:
-    """The check of a member: raise ``Refused`` if a value is too large, or is not an encoding at all."""
+    """Raise ``Refused`` if the encoded value ``data`` is too large or malformed. Members run this check on updates."""
     _check_size(what, data)
     check_well_formed(what, data)
 
@@ -53,7 +57,10 @@ def decoded(what: str, data: Any, decode: Callable[[Any], R]) -> R:
 
 
 def are_equal(one: bytes, other: bytes) -> bool:
-    """Whether two values are equal without a type. The order of a dict does not count, and no bool equals a number."""
+    """Return whether two encoded values are equal when they are decoded without a type.
+
+    The order of a dict's keys does not matter, and a bool never equals a number.
+    """
     try:
         return one == other or _comparable(decoder_of(Any)(one)) == _comparable(decoder_of(Any)(other))
     except UNREADABLE:
@@ -61,14 +68,19 @@ def are_equal(one: bytes, other: bytes) -> bool:
 
 
 def is_plain(data: bytes, decode: Callable[[bytes], Any]) -> bool:
-    """Whether a value reads the same with a type as without. The ``==`` of an application's class is never called."""
+    """Return whether ``data`` decodes to the same built-in value with the typed ``decode`` as without a type.
+
+    Members, which do not know the type, can compare such a value correctly. This never calls the ``==`` of an
+    application's class.
+    """
     return _is_builtin(value := decode(data)) and bool(value == decoder_of(Any)(data))
 
 
 def reads_as(stored: bytes, expected: bytes, decode: Callable[[bytes], Any]) -> bool:
-    """Whether a stored value is the expected one for a type, and has nothing that this type ignores.
+    """Return whether two encoded values are equal when both are decoded with the typed ``decode``.
 
-    Only the type tells a set from a list, and knows the default of a field that an earlier program did not write.
+    The type matters because only it distinguishes a set from a list, and supplies the default of a field that an older
+    program did not write. The result is False if ``stored`` has extra data that the type would ignore.
     """
     try:
         value = decode(stored)
@@ -85,7 +97,7 @@ def _is_builtin(value: Any) -> bool:
 
 
 def _comparable(value: Any) -> Hashable:
-    """A form of a value whose ``==`` looks at all its fields, whatever its class defines."""
+    """Convert ``value`` to a hashable form that compares all its fields, whatever ``==`` its class defines."""
     match value:
         case set() | frozenset():
             return set, frozenset(map(_comparable, value))
