@@ -36,6 +36,19 @@ reason that has nothing to do with the program. `evidence` saves the result and 
 `packets` finds the packets for its diagram.
 
 `reference` is vsync's own site as such a program, and `starters/` has small programs to begin with.
+
+This package uses the following terms. `strategies` defines those of the adversary.
+
+- A *step* is one input of a node, together with the outputs that the node writes in response.
+- A *run* is one playing of a scenario. The *fixed runs* begin every test: a first run, and one for each cost.
+- A *batch* is up to a hundred runs that are played together, such as the random runs from one seed.
+- A *draw* is the random bytes that Hypothesis generates for one run. An *adversary* turns them into moves.
+- *Aimed runs* are made for particular situations, such as a crash during a flush.
+- A *feature* is an optional part of the protocol that a program declares. With `reset`, a process can be reused.
+- The *patience* (`patience_ms`) is the timeout for progress once all faults have ended.
+- A group *settles* when it gets time to finish all its work. Its *debts* are the work that is still unfinished.
+- A node is *doubted* if it has wrongly suspected another node, or has been wrongly suspected.
+- A *trace module* is a user's TLA+ module, against which TLC checks the actions that the program reports.
 """
 
 from importlib import import_module

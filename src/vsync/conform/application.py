@@ -1,7 +1,7 @@
-"""The application on top of the nodes: it records what they tell it as service events, and knows what they still owe.
+"""Plays the application on top of the nodes: records their outputs as events, and tracks what they still have to do.
 
-The checker decides the safety guarantees from these events. What a trace cannot say is decided here: progress, and
-that views exclude nobody without cause.
+The checker decides the safety guarantees from these events. This module checks what a trace cannot show: that the group
+makes progress, and that no view excludes a node without cause.
 
 Spec: the service events of VSProperties. Paper: Chockler, Keidar and Vitenberg 2001, for the names of liveness.
 """
@@ -29,22 +29,22 @@ RULES: Final = {
     "StatePreserved": "A joiner starts without the state only if all members that had it have failed.",
     "OneOrder": "The running members of a view deliver its ABCASTs in one order, without a gap.",
 }
-"""What the harness checks beyond the guarantees of a trace."""
+"""The rules that the harness checks itself, in addition to the guarantees that the trace checker decides."""
 
 
 @attrs.frozen
 class Breach:
-    """A rule of `RULES` is broken, as the sentence says."""
+    """A violation of a rule that the harness checks itself, with the rule's name and a sentence that describes it."""
 
     rule: str
     sentence: str
     needs_relay: bool = False
-    """Whether a message is missing that its sender can no longer repeat."""
+    """Whether the missing message can only come from another node, because its sender can no longer retransmit it."""
 
 
 @attrs.define
 class Member:
-    """What the application knows of one node."""
+    """The harness's record of one node: its view, its status, and the messages that it has sent and delivered."""
 
     name: str
     view: View | None
@@ -52,22 +52,25 @@ class Member:
     is_running: bool = True
     has_crashed: bool = False
     is_doubted: bool = False
-    """Whether it took part in a wrong suspicion, on either side. The group may exclude such a node."""
+    """Whether the node has wrongly suspected another node, or was wrongly suspected. The group may exclude it."""
     has_given_up: bool = False
-    """Whether it has stopped as a joiner, of its own accord. It may have had a vote, so this is like a crash."""
+    """Whether the node stopped by itself while it was joining. It may have had a vote, so this counts as a crash."""
     is_leaving: bool = False
     has_left: bool = False
     first_view: int = 1
     delivered: set[str] = attrs.field(factory=set)
-    """With the state that it joined with."""
+    """The messages that the node has delivered, including the messages in the state that it got when it joined."""
     requested: dict[str, str] = attrs.field(factory=dict)
-    """The primitive of each multicast that has not begun."""
+    """The messages that the node was asked to multicast but has not yet begun to send, each with its primitive."""
     sent: dict[str, int] = attrs.field(factory=dict)
-    """The number of the view in which each multicast began."""
+    """For each message that the node has begun to multicast, the number of its view at that moment."""
     forgotten: dict[str, str] = attrs.field(factory=dict)
-    """The same as `requested`, for those from before a restart. They need not begin."""
+    """The requests that were still in `requested` when the node crashed and restarted. It need not send them."""
     in_doubt: dict[str, int] = attrs.field(factory=dict)
-    """The multicasts that began before a restart, and so may be lost; each with the number of restarts before it."""
+    """The messages that the node began to multicast before a restart, and that may therefore be lost.
+
+    Each maps to the number of restarts that the node had made when it began that multicast.
+    """
     restarts: int = 0
     flushed: set[str] = attrs.field(factory=set)
     safe: set[str] = attrs.field(factory=set)
@@ -78,8 +81,8 @@ class Application:
 
     Attributes:
         events: The service events so far, as lines of a trace.
-        given: The views that the harness has given, at the level that has those.
-        delivered_ms: When the latest new delivery was.
+        given: The first view and, at the level `views`, the later views that the harness has dictated.
+        delivered_ms: The time at which a node last delivered a message that was new to it.
         breaches: The rules that were broken, other than those of progress.
     """
 
@@ -91,7 +94,7 @@ class Application:
         self.now_ms = self.delivered_ms = 0
         self._settings = settings
         self._installed = {first.id: first}
-        self._primitives: dict[str, str] = {}  # of all messages
+        self._primitives: dict[str, str] = {}  # the primitive of each message
         self._has_state = settings.reaches("state")
         for name in first.members:
             self._record("install", name, view=_as_json(first))
@@ -107,7 +110,7 @@ class Application:
         return [member for member in self.members.values() if member.is_running and member.view and not member.has_left]
 
     def busy_senders(self) -> set[str]:
-        """Return the members with a message that not all members have delivered."""
+        """Return the members that were asked to multicast a message which some member has not yet delivered."""
         group = self.in_group()
         return {m.name for m in group if m.requested or any(m.sent.keys() - other.delivered for other in group)}
 
@@ -117,7 +120,7 @@ class Application:
         self._record("join", name)
 
     def request(self, name: str, primitive: str) -> str:
-        """Return the name of a new message, which a node is asked to multicast."""
+        """Record that the node ``name`` is asked to multicast a new message, and return the name of the message."""
         message = f"m{len(self._primitives) + 1}"
         self.members[name].requested[message] = self._primitives[message] = primitive
         return message
@@ -129,7 +132,10 @@ class Application:
         self._record("crash", name)
 
     def suspend(self, name: str) -> None:
-        """Note that a node has crashed, and will restart. To the guarantees, it only pauses."""
+        """Record that a node has crashed and will restart.
+
+        The trace gets no crash, so the checker sees only a pause.
+        """
         member = self.members[name]
         member.forgotten |= member.requested
         member.in_doubt = dict.fromkeys(member.sent, member.restarts) | member.in_doubt
@@ -137,12 +143,16 @@ class Application:
         member.restarts += 1
 
     def resume(self, name: str) -> list[str]:
-        """Note that a node restarts, and return what it has delivered, in order."""
+        """Record that a node restarts, and return the messages that it delivered before its crash, in order."""
         self.members[name].is_running = True
         return [event["message"] for event in self.events if event["event"] == "deliver" and event["process"] == name]
 
     def lost_in_restarts(self) -> set[str]:
-        """Return the last multicasts before each restart, as far as nobody has delivered them."""
+        """Return the messages that count as lost because their sender crashed and restarted.
+
+        A message counts as lost if no node has delivered it, nor any later message that its sender multicast before the
+        same restart.
+        """
         lost = set()
         for member in self.members.values():
             has_later = set()  # the restarts before which a later message got through
@@ -154,7 +164,10 @@ class Application:
         return lost
 
     def outsiders(self) -> list[str]:
-        """Return the running nodes that are out of the latest view after a wrong suspicion, and have not left."""
+        """Return the nodes that were excluded from the latest view after a wrong suspicion, but are still running.
+
+        The harness has to stop these nodes. Nodes that have left on request are not included.
+        """
         if self._settings.profile != PRIMARY:
             return []
         latest = self._installed[max(self._installed)]
@@ -179,7 +192,7 @@ class Application:
     # -- What the nodes say ---------------------------------------------------------------------
 
     def told(self, name: str, output: MulticastOk | Deliver | Install | Safe | Left) -> None:
-        """Record an output of a node. Raises Misbehaviour if the protocol does not allow it here."""
+        """Record an output of the node ``name``. Raises Misbehaviour if the protocol does not allow that output now."""
         member = self.members[name]
         match output:
             case Deliver(message=message, sender=sender):
@@ -205,7 +218,7 @@ class Application:
             raise Misbehaviour(f"floods the application: a run may have {RUN_EVENTS_MAX:,} events", is_costly=True)
 
     def excluded(self, name: str) -> None:
-        """Take the word of a node that it is excluded."""
+        """Record that a node reports its own exclusion from the group, and check that the exclusion has a cause."""
         member = self.members[name]
         if not self._settings.reaches("views"):
             raise Misbehaviour(f"wrote excluded, but the group never changes at the level {self._settings.level}")
@@ -284,10 +297,12 @@ class Application:
     # -- Progress -------------------------------------------------------------------------------
 
     def is_progress_due(self, crashing: str = "") -> bool:
-        """Return whether the group must make progress, because it cannot have lost its majority.
+        """Return whether the harness may demand progress, which is so if the group cannot have lost its majority.
 
-        The harness does not see which views the nodes have agreed on but not installed. So it assumes the worst: that
-        any doubted node may be out of them, and any joiner in them. The node `crashing` counts as crashed.
+        The harness cannot see views that the nodes have agreed on but not yet installed, so it assumes the worst. Any
+        node that was involved in a wrong suspicion may already be excluded, and any joiner may already be a member.
+
+        Pass a node as ``crashing`` to get the answer that would hold if that node crashed now.
         """
         if not self._settings.reaches("membership"):
             return True
@@ -303,10 +318,14 @@ class Application:
         return not has_losses or len(sure) > len(voters) - len(running)
 
     def diverging_orders(self) -> tuple[int, Breach] | None:
-        """Return the first event at which two members that must stay have delivered different ABCASTs, if any.
+        """Find the first point at which two members of one view deliver different ABCASTs at the same position.
 
-        Each then owes the other's, and can only deliver it in the wrong order. If it never does, the trace shows no
-        violation of WeakTotalOrder, and the group would seem to be merely slow.
+        Return the index of that event and the violation, or None. Only members that must stay in the group are
+        compared.
+
+        Suppose that A delivers m1 first, and B delivers m2 first. Each must still deliver the other message, and can
+        only do so in the wrong order. If they never do, the trace shows no violation of WeakTotalOrder, and the group
+        would seem to be merely slow.
         """
         group = [member for member in self.in_group() if not (member.is_doubted or member.is_leaving)]
         orders: dict[str, list[tuple[int, str]]] = {name: [] for name in self.members}  # in the last view of each
@@ -325,11 +344,17 @@ class Application:
         return min(found, key=lambda each: each[0], default=None)
 
     def is_in_debt(self) -> bool:
-        """Return whether the group has still something to do. The latest messages are the quickest way to tell."""
+        """Return whether the group still has unfinished work, such as a message that some member has not delivered.
+
+        This examines the latest messages first, because that finds unfinished work soonest.
+        """
         return next(self.debts(reversed), None) is not None
 
     def debts(self, order: Callable[[Any], Iterator[str]] = iter) -> Iterator[Breach]:
-        """Yield what the group has still to do."""
+        """Yield a `Breach` for each thing that the group still has to do, such as a delivery or a view change.
+
+        ``order`` is `iter` or `reversed`, and decides in which order the messages of each sender are examined.
+        """
         group = self.in_group()
         if self._settings.reaches("views"):
             yield from (Breach("MembershipPrecision", sentence) for sentence in self._missing_views(group))
@@ -350,7 +375,11 @@ class Application:
                 yield Breach("SafeLiveness", f"{sender.name} never reports {message} as safe")
 
     def _witness(self, message: str) -> str:
-        """Return a node whose delivery binds a fixed group although the sender has crashed. Elsewhere, views decide."""
+        """Return a node that has delivered ``message``, and so obliges all other nodes to deliver the message too.
+
+        This matters if the sender has crashed. The result is empty if there is no such node. It is always empty at the
+        levels with view changes, where the views decide who must deliver a message.
+        """
         if self._settings.reaches("views"):
             return ""
         is_uniform = self._primitives[message] == "uniform"

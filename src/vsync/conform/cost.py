@@ -1,4 +1,7 @@
-"""What a multicast and a view change cost when nothing else happens, in a program and in the reference."""
+"""Measures the packets and delays of a multicast and of a view change, in a program and in the reference.
+
+Each operation is measured in a run in which nothing else happens.
+"""
 
 from __future__ import annotations
 
@@ -25,9 +28,9 @@ class Cost:
     Attributes:
         operation: A primitive, `"crash"` or `"join"`.
         packets: The packets that arrive until the last node has delivered or installed, acknowledgements included.
-        delays: The longest chain of packets before that.
-        reference_packets: The same for this project's site.
-        reference_delays: Likewise.
+        delays: The longest chain of packets that leads to a delivery or an install.
+        reference_packets: The number of packets that vsync's own implementation needs.
+        reference_delays: The longest chain of packets in vsync's own implementation.
     """
 
     operation: str
@@ -38,12 +41,15 @@ class Cost:
 
 
 def cost_nodes(settings: Settings) -> int:
-    """Return among how many nodes the costs are measured."""
+    """Return the number of nodes in the runs that measure costs."""
     return settings.nodes or COST_NODES
 
 
 def cost_runs(nodes: Nodes, settings: Settings, features: Sequence[str]) -> Iterator[tuple[RunResult, Cost]]:
-    """Yield a run for each operation of the level, with its cost. That means nothing if the run has failed."""
+    """Make one run for each operation of the level, and yield the run with the measured cost.
+
+    The cost is meaningless if the run has failed.
+    """
     count = cost_nodes(settings)
     operations: dict[str, Move] = {name: Multicast("n2", name) for name in settings.used_primitives(features)}  # type: ignore[arg-type]
     operations |= {"crash": Crash(f"n{count}")} if settings.reaches("views") and "crash" in settings.faults else {}
@@ -57,13 +63,13 @@ def cost_runs(nodes: Nodes, settings: Settings, features: Sequence[str]) -> Iter
 
 
 class ReferenceNodes:
-    """Copies of the reference, or of a variant of it, that run in this process."""
+    """Nodes that run the reference program, or a variant of it, inside the harness's own process."""
 
     def __init__(self, new_node: Callable[[Line], Speaker] = ReferenceNode) -> None:
         self._new_node = new_node
 
     def start(self, names: Iterable[str]) -> dict[str, Node]:
-        """Return a new copy for each name."""
+        """Create a new copy of the program for each node name, and return the copies by name."""
         return {name: _Copy(name, Program(self._new_node)) for name in names}
 
     def end_run(self, *, keep: bool, broken: str = "") -> None:

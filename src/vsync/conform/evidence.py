@@ -1,4 +1,4 @@
-"""What is kept of a failing run, how it is told, and how it is read back to be repeated."""
+"""Saves a failing run, describes it to the user, and reads a saved run back for a replay."""
 
 from __future__ import annotations
 
@@ -34,15 +34,16 @@ TRACE: Final = "run.jsonl"
 PICTURE: Final = "run.html"
 STEPS: Final = "steps.jsonl"
 _ONE_ORDER: Final = "All nodes deliver the ABCASTs in the same order."
-"""What WeakTotalOrder says of a fixed group. The checker's own words are about view changes."""
+"""The wording of WeakTotalOrder for a group that never changes. The checker's own wording is about view changes."""
 
 
 @attrs.frozen(kw_only=True)
 class Recorded:
-    """What the header of a trace says of its run. It never names a program.
+    """The settings, scenario and outcome of a saved run, as stored in the header of its trace.
 
-    `failure` is a guarantee or a rule. If the program `varies`, it may not recur each time.
-    `rejected_line` is the step that a trace module has rejected.
+    The header never names the program. `failure` is the name of the violated guarantee or rule. `varies` says that the
+    program is not deterministic, so that the failure may not recur in every replay. `rejected_line` is the line of the
+    trace that the user's TLA+ trace module has rejected.
     """
 
     version: int
@@ -65,7 +66,10 @@ def recorded_in(header: Header, name: str) -> Recorded:
 
 
 def explained_log(header: Header, path: Path | str) -> tuple[Explanation, ...]:
-    """Return the violation in the saved run of a log; nothing if it has none, or the trace is of something else."""
+    """Return the explanation of the first safety violation in a saved run of the level `log`.
+
+    The result is empty if the run has no violation, or if the trace is not from a test of that level.
+    """
     match header.configuration.get(CONFORM):
         case {"settings": {"level": level}} if level == LOG:
             without = recorded_in(header, str(path)).settings.without
@@ -85,7 +89,7 @@ def _explained_events(events: list[dict[str, Any]], without: tuple[str, ...]) ->
 
 
 def explained(result: RunResult) -> tuple[Explanation, ...]:
-    """Return the explanations of the guarantees that a run violates. Their lines are those of its trace."""
+    """Return an explanation for each guarantee that a run violates. Line numbers refer to the run's trace."""
     if result.settings.level == LOG:
         return _explained_events(result.events, result.settings.without)
     if result.check_result.accepted:
@@ -102,7 +106,7 @@ def explained(result: RunResult) -> tuple[Explanation, ...]:
 
 
 def told_moves(result: RunResult) -> Iterator[str]:
-    """Yield a line for each move of a run, and each reaction of the harness, with its time."""
+    """Yield a readable timeline of a run, with one line for each move and for each reaction of the harness."""
     all_made = [*map(_as_it_turned_out, result.made)]
     if result.settings.level == LOG:
         yield from timeline(all_made, result.events)
@@ -123,7 +127,10 @@ def told_moves(result: RunResult) -> Iterator[str]:
 
 
 def _as_it_turned_out(made: Made) -> Made:
-    """An `Until` whose step has never come was only a pause. Its words would send the reader looking for that step."""
+    """Return a move as the timeline should show it: an `Until` whose step never came becomes a plain `Wait`.
+
+    The description of the `Until` would send the reader looking for a step that does not exist.
+    """
     if isinstance(made.move, Until) and made.has_waited_in_vain:
         return attrs.evolve(made, move=Wait(made.move.ms))
     return made
@@ -154,17 +161,20 @@ def save(result: RunResult, folder: str | os.PathLike[str]) -> dict[str, Path]:
 
 
 def save_trace(result: RunResult, folder: Path) -> Path:
-    """Replace the trace in a folder in one step, and return its path. Raises InputError if that is impossible.
+    """Write only the trace of a run into a folder, atomically, and return its path.
 
-    The trace is quick to write, and enough to repeat, explain and draw the run. The other files of an earlier run are
-    removed, since they would pass for those of this one.
+    The trace is quick to write, and is enough to replay, explain and draw the run. The other files of an earlier run
+    are removed, because they would seem to belong to this run. Raises InputError if the trace cannot be written.
     """
     _replace_run(folder, {TRACE: result.trace()})
     return folder / TRACE
 
 
 def has_saved_run(folder: Path) -> bool:
-    """Return whether the files of a run in a folder are ours. Its trace shows that, or without one its steps."""
+    """Return whether a folder contains a run that `vsync conform` has saved, and whose files may thus be replaced.
+
+    This looks at the trace, or at the file of steps if there is no trace.
+    """
     if os.path.lexists(folder / TRACE):
         return trace_of("vsync conform")(folder / TRACE)
     return beginning_with(rb'(?s).*"protocol":"%b"' % PROTOCOL.encode())(folder / STEPS)
@@ -179,7 +189,10 @@ def _replace_run(folder: Path, files: dict[str, bytes]) -> None:
 
 
 def _lines_of(result: RunResult) -> Iterator[bytes]:
-    """Yield the input of each step and its outputs. A packet also says when it is due."""
+    """Yield the lines of `steps.jsonl`: the input of each step, followed by its outputs.
+
+    Each packet gets the extra field `due_ms`, with the times at which it is due to arrive.
+    """
     for step in result.steps:
         yield from [step.line] if step.line else []
         arrivals = iter(step.arrivals)
@@ -191,13 +204,19 @@ def _lines_of(result: RunResult) -> Iterator[bytes]:
 
 
 def model_of(result: RunResult, *, is_for_picture: bool = False) -> Model:
-    """Return a run with its packets, and with the events of its violation marked. A picture does not get all."""
+    """Return the data from which a run is drawn or listed: its events and packets, with the violation highlighted.
+
+    With ``is_for_picture``, repeated packets are left out, because a picture has no room for them.
+    """
     with trace_file(result.trace()) as path:
         return _model(FileCheck(path), _lines_of(result), explained(result), is_for_picture=is_for_picture)
 
 
 def saved_model(trace: Path, header: Header) -> Model:
-    """The same for a saved run. Raises InputError unless its steps lie beside its trace."""
+    """Return the data from which a saved run is listed: its events and packets, with the violation highlighted.
+
+    Raises InputError unless the run's `steps.jsonl` is in the same folder as the trace.
+    """
     loaded, steps = FileCheck(trace), trace.with_name(STEPS)
     found = explained_log(header, trace) or explanations(loaded.record(), loaded.check_result)
     try:

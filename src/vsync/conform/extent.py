@@ -1,4 +1,4 @@
-"""How far runs went, so that a pass can say what it did not try."""
+"""Records the limits that the runs reached, so that the report of a passed test can say what was not tried."""
 
 from __future__ import annotations
 
@@ -12,17 +12,17 @@ RESTART: Final = "restart"
 SITUATIONS: Final = ("snapshot transfer", "added node", "removed node")
 CONTINUED: Final = "continued from a rare step"
 TRIED: Final = (*FAULTS, RESTART, *SITUATIONS, CONTINUED)
-"""What a report counts the runs of, in its order."""
+"""The faults and situations for which a report gives the number of runs that had them, in the report's order."""
 
 
 @attrs.frozen(kw_only=True)
 class Extent:
-    """The most that any one of some runs had.
+    """The limits that a set of runs reached: the longest fault, the most messages, the most nodes and so on.
 
     Attributes:
         fault_ms: The longest fault that had an effect, in milliseconds.
         messages: The most multicasts, or proposals.
-        nodes: The most nodes, with those that joined.
+        nodes: The most nodes in one run, including nodes that joined.
         faults: The faults that had an effect in any of the runs, and `"restart"` if a node has restarted.
         situations: For a log, which of `"snapshot transfer"`, `"added node"` and `"removed node"` any of them had.
     """

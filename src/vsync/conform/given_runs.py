@@ -17,11 +17,14 @@ from vsync.conform.results import RunResult, play
 from vsync.errors import InputError
 
 REPLAYS_MAX: Final = 20
-"""How many chances a saved failure gets to recur, if its program is not deterministic."""
+"""How often a saved failure is replayed at most, if its program is not deterministic."""
 OTHER_SEEDS: Final = 50
-"""With how many other seeds it is tried. It may need the same winners of two elections among five nodes."""
+"""How many other seeds are tried if a saved failure does not recur with its own seed.
+
+So many are needed because a failure may depend on which of five nodes win two elections.
+"""
 FEW_SEEDS: Final = 5
-"""How many are enough if none of them changes the run, or if runs take real time."""
+"""How many other seeds are enough if none of them changes the run, or if the runs are in real time."""
 
 
 class NotStarted(InputError):
@@ -71,10 +74,11 @@ def replayed(
     tests_reset: bool = False,
     tries: int = 1,
 ) -> RunResult:
-    """Make a recorded run in new processes. Its scenario may have moves that were skipped then, too.
+    """Play a recorded scenario in new processes, and return the run.
 
-    A run that passes is made again, up to `tries` times in all. With `tests_reset`, it is then repeated in the same
-    processes, which shows state that outlives a reset.
+    The scenario may include moves that do not apply, as it did when it was recorded. A run that passes is played again,
+    up to ``tries`` times in all. With ``tests_reset``, the scenario is finally repeated in the same processes, which
+    reveals state that survives a reset.
     """
     with Processes(words_of(command), settings.memory_mib) as nodes:
         for _ in range(tries):
@@ -87,7 +91,10 @@ def replayed(
 
 
 def with_other_seeds(command: Sequence[str], passed: RunResult) -> tuple[RunResult | None, int]:
-    """Make the moves of a run with other seeds. Return the first run that fails, if any, and how many were made."""
+    """Replay the moves of a passed run with other seeds, to see whether one of the seeds makes it fail.
+
+    Return the first run that fails, or None, and the number of runs that were made.
+    """
     settings, outputs = passed.settings, [step.outputs for step in passed.steps]
     seed_matters = False
     with Processes(words_of(command), settings.memory_mib) as nodes:
@@ -103,14 +110,20 @@ def with_other_seeds(command: Sequence[str], passed: RunResult) -> tuple[RunResu
 
 
 def words_of(command: Sequence[str | os.PathLike[str]]) -> list[str]:
-    """Return a command as strings. Raises InputError if it is no list of words."""
+    """Return the program and its arguments as a list of strings.
+
+    Raises InputError if ``command`` is empty, or is a single string or path instead of a sequence.
+    """
     if isinstance(command, str | os.PathLike) or not command:
         raise InputError('give the program as a list of words, such as ["python", "node.py"]')
     return [os.fspath(word) for word in command]
 
 
 def first_run(nodes: Processes, settings: Settings, scenario: Scenario) -> RunResult:
-    """Make a run. Raises NotStarted if it fails in the first step."""
+    """Play a scenario and return the run.
+
+    Raises NotStarted if the program breaks the protocol in its very first step.
+    """
     result = play(nodes, settings, scenario)
     if result.failure and result.failure.kind == "protocol" and len(result.steps) == 1:
         raise NotStarted("\n".join([f"the program did not start: {result.failure.sentence}.", *result.failure.details]))

@@ -1,4 +1,4 @@
-"""Keeps what is global in Hypothesis out of a search, so that it leaves no files and depends on its seed alone."""
+"""Isolates a search from Hypothesis's global state, so that it leaves no files and depends only on its seed."""
 
 from __future__ import annotations
 
@@ -32,7 +32,10 @@ def without_local_constants() -> Iterator[None]:
 
 @contextlib.contextmanager
 def _without_storage() -> Iterator[None]:
-    """Keep Hypothesis from leaving a cache in the current directory. It does without one that it cannot write."""
+    """Stop Hypothesis from leaving a cache in the current directory.
+
+    This points the cache at a path that cannot be written, in which case Hypothesis works without a cache.
+    """
     before: Any = storage_directory(intent_to_write=False)
     set_hypothesis_home_dir(os.devnull)
     try:
@@ -42,7 +45,10 @@ def _without_storage() -> Iterator[None]:
 
 
 class _Isolation:
-    """Applies both while any thread searches. A Dask worker has several, and they end in any order."""
+    """A context manager that disables Hypothesis's file cache and local constants while any thread is searching.
+
+    It counts the searches, because a Dask worker runs several in threads, and they may end in any order.
+    """
 
     def __init__(self) -> None:
         self._lock = threading.Lock()

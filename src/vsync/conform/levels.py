@@ -52,8 +52,11 @@ _WITHOUT_GAPS: Final = {
     "causal": ("ReliableFIFO", "ReliableCausal"),
     "total": ("ReliableFIFO", "ReliableCausal", "ReliableTotalOrder"),
 }
-"""What a fixed group must guarantee as well. Without crashes, these follow from the others and from progress. They are
-checked all the same, or a node that has skipped a message would be reported as merely slow."""
+"""The additional guarantees that a group without view changes must give, by level.
+
+Without crashes, they follow from the other guarantees and from progress. They are checked anyway, because a node that
+has skipped a message would otherwise be reported as merely slow.
+"""
 _IMPLIED_BY: Final = {"ReliableFIFO": "FIFO", "ReliableCausal": "Causal", "ReliableTotalOrder": "StrongTotalOrder"}
 _NEEDS: Final = {
     "WeakTotalOrder": "abcast",
@@ -146,11 +149,14 @@ class Settings:
         return LOG_VERSION if self.level == LOG else VERSION
 
     def reaches(self, level: str) -> bool:
-        """Return whether the level of the test includes this level of group communication."""
+        """Return whether the test's level is ``level`` or a higher level of group communication.
+
+        This is always False in a test of the level `log`.
+        """
         return self.level != LOG and _RANK[self.level] >= _RANK[level]
 
     def possible_faults(self, features: Iterable[str] = ()) -> tuple[str, ...]:
-        """Return the faults that are allowed, and that the level has for a program with these features."""
+        """Return the faults that can occur with these settings, for a program that declares ``features``."""
         if self.level == LOG:
             absent = ("suspicion", "reorder", "duplicate") if "connections" in features else ("suspicion",)
             return tuple(name for name in FAULTS if name in self.faults and name not in absent)
@@ -159,7 +165,11 @@ class Settings:
         return tuple(name for name in of_level if name in self.faults)
 
     def refuse_absent_faults(self, *, are_named: bool = False) -> None:
-        """Raise InputError if a fault is asked for by name that would never occur."""
+        """Raise InputError if the user has asked for the fault `suspicion` at a level that does not have it.
+
+        The default list of all faults counts as such a request only with ``are_named``, which says that the user typed
+        it.
+        """
         if (are_named or self._is_narrowed()) and "suspicion" in self.faults and not self.reaches("views"):
             instead = "" if self.level == LOG else ", or test the level views"
             raise InputError(f"the level {self.level} has no fault 'suspicion': leave it out{instead}")
@@ -168,7 +178,7 @@ class Settings:
         return {*self.faults} != {*FAULTS}
 
     def used_features(self, declared: Iterable[str]) -> tuple[str, ...]:
-        """Return those of a program's features that this level uses."""
+        """Return the features in ``declared`` that a test with these settings uses."""
         declared = [name for name in declared if name in self.primitives or name not in PRIMITIVES]
         if self.level == LOG:
             return tuple(name for name in LOG_FEATURES if name in declared)
@@ -185,7 +195,10 @@ class Settings:
         return tuple(name for name in of_level if name in self.primitives)
 
     def implied_guarantees(self, features: Iterable[str]) -> tuple[str, ...]:
-        """Return those that no run can break without also breaking another, so that a pass need not list them."""
+        """Return the guarantees that a run can only break by also breaking another guarantee or rule.
+
+        The report of a passed test need not list them.
+        """
         return () if "crash" in self.possible_faults(features) else _WITHOUT_GAPS.get(self.level, ())
 
     def guarantees(self, features: Iterable[str]) -> tuple[str, ...]:

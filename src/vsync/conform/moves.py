@@ -26,7 +26,7 @@ ANY: Final = "*"
 """In place of the name of a node: every node."""
 MOVES_MAX: Final = 1_000
 SEED_MAX: Final = 20_000
-"""With this seed of a scenario, those of its nodes still fit into a signed integer of 32 bits."""
+"""The largest seed of a scenario. The nodes' seeds are derived from it, and must fit into a signed 32-bit integer."""
 
 MS_MAX: Final = 60_000
 BURST_MAX: Final = 1_000
@@ -38,7 +38,7 @@ Moment = Literal["now", "send", "deliver", "install", "store"]
 
 
 class _Move(Struct, frozen=True, tag_field="move", tag=str.lower, forbid_unknown_fields=True):
-    """A move. Its `str` is a sentence about it."""
+    """The base class of all moves. `str(move)` describes the move in a sentence."""
 
 
 class Multicast(_Move, frozen=True):
@@ -52,7 +52,7 @@ class Multicast(_Move, frozen=True):
 
 
 class Burst(_Move, frozen=True):
-    """The application at a node multicasts so many messages in a row."""
+    """The application at a node multicasts `count` messages in a row."""
 
     node: str
     count: Annotated[int, Meta(ge=1, le=BURST_MAX)]
@@ -72,7 +72,7 @@ class Flush(_Move, frozen=True):
 
 
 class Join(_Move, frozen=True):
-    """The next node starts, and joins."""
+    """A new node starts, and asks to join the group."""
 
     def __str__(self) -> str:
         return "a new node joins"
@@ -97,9 +97,9 @@ class Propose(_Move, frozen=True):
 
 
 class Commit(_Move, frozen=True):
-    """Clients propose new entries at these nodes in turn, until one is acknowledged; at most for `ms`.
+    """Clients propose new entries of a log until one is acknowledged, or until `ms` milliseconds have passed.
 
-    Without `nodes`, they ask all members.
+    The clients try the given `nodes` in turn, or all members if `nodes` is empty.
     """
 
     nodes: tuple[str, ...] = ()
@@ -129,7 +129,7 @@ class Compact(_Move, frozen=True):
 
 
 class AddNode(_Move, frozen=True):
-    """The next node starts, and `node` is asked to add it to the members of a log."""
+    """A new node starts, and the existing `node` is asked to add the new one to the members of a log."""
 
     node: str
 
@@ -164,11 +164,14 @@ class Wait(_Move, frozen=True):
 
 
 class Until(_Move, frozen=True):
-    """Time passes until a node writes a packet of this kind, or `deliver`, `install` or `store`; at most for `ms`.
+    """Time passes until `node` takes a step of a given kind, or until `ms` milliseconds have passed.
 
-    First, `skip` such steps go by. The faults that directly follow this move apply to the outputs of the step, but a
-    `Crash` or `Restart` with `when="now"` lets those take effect first. The kind of a packet consists of its `type`
-    and the first words that are values in its body, and some of them are enough.
+    `kind` is `deliver`, `install` or `store`, or the kind of a packet that the step sends. The kind of a packet
+    consists of its `type` and the first words that are values in its body. It is enough to give some of these words.
+    The first `skip` matching steps are ignored.
+
+    The run pauses before the outputs of the step take effect, so the faults that directly follow this move apply to
+    those outputs. The exception is a `Crash` or `Restart` with `when="now"`, which lets the outputs take effect first.
     """
 
     node: str
@@ -204,7 +207,7 @@ def _link(source: str, dest: str) -> str:
 
 
 class Delay(_OnLink, frozen=True):
-    """What is sent on a link within `ms` arrives at the end of that time, in order."""
+    """The packets that are sent on a link in the next `ms` milliseconds are held back, and then arrive in order."""
 
     def __str__(self) -> str:
         if self.source == HARNESS:
@@ -213,16 +216,16 @@ class Delay(_OnLink, frozen=True):
 
 
 class Lose(_OnLink, frozen=True):
-    """What is sent on a link within `ms` is lost."""
+    """All packets that are sent on a link in the next `ms` milliseconds are lost."""
 
     def __str__(self) -> str:
         return f"packets{self._link} are lost for {self.ms} ms"
 
 
 class Drop(_Move, frozen=True):
-    """The next packet on a link is lost, or the one after `skip` others.
+    """One packet on a link is lost: the next one, or the one after `skip` others.
 
-    A packet that an earlier `Drop`, `Reorder` or `Duplicate` takes does not count.
+    A packet that an earlier `Drop`, `Reorder` or `Duplicate` affects is not counted.
     """
 
     source: str
@@ -250,9 +253,11 @@ class Duplicate(_OnLink, frozen=True):
 
 
 class Redeliver(_Move, frozen=True):
-    """An earlier packet on a link arrives again now: the latest of this `type`, or the one before `skip` others.
+    """A copy of an earlier packet on a link arrives now.
 
-    Packets in flight do not count. Lost ones count if the fault `reorder` is allowed, and then arrive after all.
+    The copy is of the latest packet whose `type` is `kind`. With `skip`, that many of the latest such packets are
+    passed over. Packets that are still in flight do not count. Lost packets count if the fault `reorder` is allowed,
+    and then arrive after all.
     """
 
     source: str
@@ -266,9 +271,10 @@ class Redeliver(_Move, frozen=True):
 
 
 class Partition(_Move, frozen=True):
-    """Nothing passes between these nodes and the others for `ms`. The two sides may suspect each other meanwhile.
+    """No packet passes between the nodes in `side` and the other nodes for `ms` milliseconds.
 
-    In a log with connections, `suspected` means that they learn at once that those are broken.
+    With `suspected`, the two sides also suspect each other during that time. In a log with the feature `connections`,
+    `suspected` means that the nodes learn at once that their connections are broken.
     """
 
     side: tuple[str, ...]
@@ -281,11 +287,11 @@ class Partition(_Move, frozen=True):
 
 
 class Crash(_Move, frozen=True):
-    """A node crashes: now, or in its next step that sends, delivers, installs or stores something.
+    """A node crashes for good: now, or in its next step that sends, delivers, installs or stores something.
 
-    `when` is "now", "send", "deliver", "install" or "store". Of the packets of that step, only those to the nodes in
-    `reaching` get out; and with `after_packets`, only as far as they are among its first so many. The node stays
-    down, and its crash is detected after `ms`.
+    `when` is "now", "send", "deliver", "install" or "store". If the node crashes in a step, only its packets to the
+    nodes in `reaching` are sent. `after_packets` further limits these to the first so many packets of the step. The
+    crash is detected after `ms` milliseconds.
     """
 
     node: str
@@ -318,7 +324,10 @@ class Restart(_Move, frozen=True):
 
 
 def gets_out(crash: Crash | Restart, dest: str, earlier: int) -> bool:
-    """Return whether a packet leaves a crashing node, after so many earlier ones in the same step."""
+    """Return whether a packet to ``dest`` is still sent in the step in which its sender crashes.
+
+    ``earlier`` is the number of packets that precede it in the step.
+    """
     return dest in crash.reaching and (crash.after_packets is UNSET or earlier < crash.after_packets)
 
 
@@ -336,9 +345,9 @@ def _crash_sentence(crash: Crash | Restart) -> str:
 
 
 class Suspect(_Move, frozen=True):
-    """A running node is suspected for `ms`, by one node or by all.
+    """A running node is wrongly suspected for `ms` milliseconds, by the node `by` or by all nodes.
 
-    Where the views are given, the next one excludes it, and it runs for `ms` more.
+    At the level `views`, the harness instead gives a view that excludes the node, and stops the node after `ms`.
     """
 
     node: str
@@ -393,12 +402,12 @@ class Scenario(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=Tr
 
 
 def node_names(count: int) -> tuple[str, ...]:
-    """Return the names of the first nodes."""
+    """Return the names of the first ``count`` nodes: n1, n2 and so on."""
     return tuple(f"n{number}" for number in range(1, count + 1))
 
 
 def why_impossible(move: Move, settings: Settings, features: Sequence[str]) -> str:
-    """Return why no run with these settings and this program can have a move; nothing if one can."""
+    """Return why the settings or the program's features rule out a move, or an empty string if they allow it."""
     if settings.level == LOG and isinstance(move, GroupRequest):
         return "the level log does not have this move"
     if settings.level != LOG and isinstance(move, LogRequest | Heal):
@@ -420,7 +429,7 @@ def why_impossible(move: Move, settings: Settings, features: Sequence[str]) -> s
 
 
 def idle_arguments(scenario: Scenario, settings: Settings) -> list[str]:
-    """Return the arguments of a scripted run that have no effect, each with the reason."""
+    """Return a warning for each argument of a scenario or its settings that has no effect."""
     found = []
     if settings.nodes not in (None, scenario.nodes):
         found.append(f"`nodes` of the settings has no effect, because the scenario begins with {scenario.nodes}")

@@ -13,7 +13,7 @@ LATENCY_MS: Final = 1
 
 
 class Network:
-    """Links that keep the order of packets and lose none, except as faults say.
+    """The simulated network. Its links deliver every packet in order, unless a fault interferes.
 
     Args:
         is_lossy: Whether a partition loses packets. Otherwise, it holds them back.
@@ -27,12 +27,12 @@ class Network:
         self._late_until_ms = 0  # when the last reordered or duplicated packet arrives
         self._is_lossy = is_lossy
         self._faults: list[LinkFault | Partition] = []
-        self._met: set[int] = set()  # the indexes of those that have met a packet
+        self._met: set[int] = set()  # the indexes of the faults that have affected a packet
         self._lasting: list[tuple[int, int, Delay | Lose | Partition]] = []  # each with its index and its end
         self._for_next_packet: dict[int, Drop | Reorder | Duplicate] = {}
 
     def add(self, fault: LinkFault | Partition, now_ms: int) -> None:
-        """Let a fault begin."""
+        """Start a network fault at the time ``now_ms``."""
         if isinstance(fault, Drop | Reorder | Duplicate):
             self._for_next_packet[len(self._faults)] = fault
         else:
@@ -42,13 +42,20 @@ class Network:
         self._faults.append(fault)
 
     def heal(self, now_ms: int) -> None:
-        """End the losses and the partitions now. Those must lose packets, since held ones cannot be called back."""
+        """End all `Lose` and `Partition` faults now. Delays continue.
+
+        This requires a network whose partitions lose packets. A packet that is held back already has its time of
+        arrival, which cannot be changed.
+        """
         assert self._is_lossy
         self._lasting = [each for each in self._lasting if isinstance(each[2], Delay)]
         self.faults_until_ms = max(now_ms, self._late_until_ms, *(until_ms for _, until_ms, _ in self._lasting))
 
     def lossy_until_ms(self, one: str, other: str) -> int:
-        """Return until when the packets between two nodes are lost, in either direction."""
+        """Return the time until which packets between two nodes are lost in at least one direction.
+
+        The result is 0 or a time in the past if no such fault is in effect.
+        """
         ends = [0]
         for _, until_ms, fault in self._lasting:
             if self._loses(fault) and (_affects(fault, one, other) or _affects(fault, other, one)):
@@ -63,11 +70,14 @@ class Network:
         return [fault for index, fault in enumerate(self._faults) if index in self._met]
 
     def idle(self) -> list[LinkFault | Partition]:
-        """Return the other faults."""
+        """Return the faults that have not affected any packet."""
         return [fault for index, fault in enumerate(self._faults) if index not in self._met]
 
     def arrivals(self, source: str, dest: str, now_ms: int) -> tuple[int, ...]:
-        """Return the times at which a packet that is sent now arrives."""
+        """Apply the current faults to a packet that is sent now, and return the times at which it arrives.
+
+        A lost packet has no time, and a duplicated packet has two.
+        """
         at_ms = now_ms + LATENCY_MS
         if source == dest:
             return (at_ms,)

@@ -1,9 +1,10 @@
-"""Finds the packets of a run in its steps, and puts them between the events of its trace.
+"""Reconstructs the packets of a run from its steps, and interleaves them with the events of its trace for display.
 
 A step is one input of a node, with its outputs. The steps are numbered from 1, as in the report of a failure. The first
-view is step 0, and a crash between two inputs belongs to the earlier one.
+view is step 0, and a crash between two inputs belongs to the earlier input.
 
-A listing of the steps gets all packets. A picture gets fewer, since it has no room for endless retransmissions.
+The result is a `Mechanism`, whose *entries* are events, packets and notes in the order in which they are shown. A
+listing of the steps gets all packets. A picture gets fewer, since it has no room for endless retransmissions.
 """
 
 from __future__ import annotations
@@ -25,7 +26,10 @@ from vsync.traces.format import Crashed, Delivered, Installed, JoinAsked, Left, 
 from vsync.traces.record import Record
 
 REPEATS_MAX: Final = 2
-"""How many equal packets with the same fate are drawn on a link, beside those that lead to an event."""
+"""How many identical packets are drawn on a link, counting lost and arrived ones separately.
+
+A packet that leads to an event is always drawn.
+"""
 PACKETS_MAX: Final = 600
 LABEL_LETTERS: Final = 40
 CONTENT_BYTES: Final = 1_000
@@ -37,15 +41,15 @@ _EVENTS: Final = {
     "left": Left,
 }
 _MESSAGE: Final = re.compile(rb'\bm\d+\b|(?<=")e\d+(?=")')
-"""A multicast, or an entry of a log."""
+"""Matches the name of a multicast (m1) or of an entry of a log (e1) in the body of a packet."""
 
 
 class OtherRun(ValueError):
-    """The steps are not those of the trace."""
+    """Raised if a file of steps does not belong to the same run as the trace."""
 
 
 class _Line(msgspec.Struct):
-    """An input, which has `now_ms`, or an output."""
+    """A line of `steps.jsonl`: an input of a node if it has `now_ms`, and otherwise an output."""
 
     src: str
     dest: str
@@ -68,8 +72,8 @@ class Transmission(Packet):
     """A packet with what the network has done to it.
 
     Attributes:
-        body: All of it. The `content` may be cut short.
-        position: Packets that were sent later have a higher one.
+        body: The complete body. The inherited `content` may be truncated.
+        position: A number that orders the packets by when they were sent.
         sent_ms: The time of the latest input of any node when it was sent.
         due_ms: When the network hands it over; None if it has not got through.
         is_duplicate: Whether the network has made it, as a copy of a packet that the node has sent only once.
@@ -84,14 +88,17 @@ class Transmission(Packet):
 
 @attrs.define(eq=False)
 class _Sent:
-    """A packet that has not arrived, and the free step at which its loss can be drawn."""
+    """A packet that has not arrived yet, and the index of the empty entry that is reserved for drawing its loss."""
 
     packet: Transmission
     place: int
 
 
 def mechanism_of(steps: Iterable[bytes], record: Record, *, is_for_picture: bool = True) -> Mechanism:
-    """Return the packets in the lines of a `steps.jsonl`. Raises OtherRun if they do not belong to the trace."""
+    """Read the lines of a `steps.jsonl`, and return its packets interleaved with the events of the trace ``record``.
+
+    With ``is_for_picture``, repeated packets are left out. Raises OtherRun if the steps do not belong to the trace.
+    """
     try:
         reader_class = _LogReader if any("log" in fields for fields in record.fields.values()) else _Reader
         reader = reader_class([*map(msgspec.json.Decoder(_Line).decode, steps)], record)
@@ -111,16 +118,16 @@ class _Reader:
         self._last_line = {line.src if line.now_ms is None else line.dest: k for k, line in enumerate(lines)}
         self._last_ms = {line.dest: line.now_ms for line in lines if line.now_ms is not None}
         self._sent = defaultdict[tuple[str, str, bytes], deque[_Sent]](deque)
-        self._timers = set[int]()  # the steps that are notes on timers
-        self._origin = dict[str, int]()  # by node: the step from which its packets leave
+        self._timers = set[int]()  # the indexes of the notes that are drawn only if they have an effect
+        self._origin = dict[str, int]()  # for each node, the entry from which its packets are drawn
         self._crashed = set[str]()
-        self._waiting = defaultdict[str, dict[str, None]](dict)  # by node: what it has got, but not delivered
-        self._changed = set[str]()  # the nodes at which that has changed in this move
-        self._undelivered = dict[str, set[str]]()  # by message: who has not delivered it
+        self._waiting = defaultdict[str, dict[str, None]](dict)  # for each node, its undelivered messages
+        self._changed = set[str]()  # the nodes whose undelivered messages have changed since the last input
+        self._undelivered = dict[str, set[str]]()  # for each message, the nodes that have not delivered it
         self._now_ms = 0
 
     def read(self) -> None:
-        """Fill `found`."""
+        """Read all lines of the steps, and add the packets, notes and events to `found` in the order of display."""
         for number, line in enumerate(self._lines):
             if line.now_ms is not None:
                 self._now_ms = line.now_ms
@@ -140,12 +147,18 @@ class _Reader:
         self._number_the_moves(first=0)
 
     def _number_the_moves(self, first: int) -> None:
-        """The entries after the last move, such as the notes of `thin_out`, get the number of that move."""
+        """Number the steps of the run for display, beginning with ``first``.
+
+        Entries after the last step, such as the notes that `thin_out` adds, get the number of the last step.
+        """
         numbers = [*range(first, first + len(self.found.moves))]
         self.found.numbers.extend(numbers + numbers[-1:])
 
     def _end_move(self) -> None:
-        """End what one input has caused."""
+        """Close the group of displayed items that one input of a node has caused.
+
+        This also records the undelivered messages of each node at which they have changed.
+        """
         insides = {
             node: Inside(waiting=tuple(Waiting(message=message) for message in self._waiting[node]))
             for node in sorted(self._changed)
@@ -156,7 +169,7 @@ class _Reader:
     # -- Events ---------------------------------------------------------------------------------
 
     def _is_of_the_harness(self) -> bool:
-        """Whether the next event is one that no node has written."""
+        """Return whether the next event of the trace was recorded by the harness itself, as a crash is."""
         event = self._events[0]
         # A joiner has asked before it installs. The number of a view says nothing, since a profile may change it.
         is_first_view = isinstance(event, Installed) and event.process not in self._origin
@@ -194,7 +207,7 @@ class _Reader:
             self._crash(event.process)
 
     def _crash(self, node: str) -> None:
-        """What is in flight to a node is lost from here on."""
+        """Record the crash of a node, and arrange for the packets in flight to it to be drawn as lost at this point."""
         self._crashed.add(node)
         self._waiting[node].clear()
         self._changed.add(node)
@@ -264,7 +277,11 @@ class _Reader:
         self._steps.append(sent.packet)
 
     def _end_packets(self) -> None:
-        """A packet that has not arrived is lost, unless the steps of its receiver end before it is due."""
+        """At the end of the run, classify each packet that has not arrived as lost or as still in flight.
+
+        A packet is lost if the network dropped it, its receiver has crashed, or its receiver took a step after it was
+        due.
+        """
         for sent in sorted((each for equal in self._sent.values() for each in equal), key=lambda each: each.place):
             packet = sent.packet
             if packet.due_ms is None or packet.due_ms < self._last_ms.get(packet.to, 0) or packet.to in self._crashed:
@@ -273,7 +290,11 @@ class _Reader:
                 self._steps.append(packet)
 
     def _remove_packets_without_link(self) -> None:
-        """A picture has no arrow from a node to itself, and none to a node that takes no step."""
+        """Remove the packets that a picture cannot draw as arrows.
+
+        These are packets to the sender itself, and packets to a node that takes no step. A packet that a node receives
+        from itself is replaced by a note.
+        """
         for k, step in enumerate(self._steps):
             if not isinstance(step, Transmission) or (step.to != step.source and step.to in self._last_ms):
                 continue
@@ -283,7 +304,7 @@ class _Reader:
                 self._steps[k] = Note(process=step.to, text=text, details=(f"at {step.due_ms} ms",))
 
     def _leads_to(self, entry: Entry, following: Entry) -> bool:
-        """Whether the following entry is an event that this one may have caused."""
+        """Return whether ``following`` is an event of the trace that ``entry``, a packet or note, may have caused."""
         if not isinstance(following, int):
             return False
         return not isinstance(entry, Note) or entry.process == self._record.at_line[following].process
@@ -320,10 +341,13 @@ class _Reader:
 
 
 class _LogReader(_Reader):
-    """The events of a log say in which step they happen, and the requests are among them."""
+    """Reads the steps of a run at the level `log`, and interleaves its packets with the events of its trace.
+
+    Unlike those of a group, the events of a log include the requests, and record the step in which they happen.
+    """
 
     def read(self) -> None:
-        """Fill `found`."""
+        """Read all lines of the steps, and add the packets, notes and events to `found` in the order of display."""
         starts = [number for number, line in enumerate(self._lines) if line.now_ms is not None]
         lists = defaultdict[str, list[str]](list)
         for step, (start, end) in enumerate(pairwise([*starts, len(self._lines)]), 1):
@@ -342,7 +366,10 @@ class _LogReader(_Reader):
         self._number_the_moves(first=1)
 
     def _take_log_events(self, step: int, lists: dict[str, list[str]], before: tuple[str, ...]) -> None:
-        """Take the events up to the end of a step, or up to the first of some kinds."""
+        """Move the events up to the end of ``step`` from the trace to the display.
+
+        This stops early at the first event whose kind is listed in ``before``.
+        """
         while self._events:
             fields = self._record.fields[self._events[0].line]
             if fields.get("step", 0) > step or fields.get("log") in before:
@@ -380,7 +407,11 @@ def _messages_in(body: bytes) -> list[str]:
 
 
 def _label(body: bytes) -> str:
-    """Return a body's type, its beginning without quotes, and the first messages that the rest names."""
+    """Return a short label for a packet in a picture.
+
+    The label is the start of the JSON body, with the type first and without quotes. If the body is cut short, the label
+    ends with the first few message names from the omitted part.
+    """
     if top_level_type(body):  # many encoders sort the keys
         fields = msgspec.json.decode(body, type=dict[str, msgspec.Raw])
         body = msgspec.json.encode({"type": fields["type"]} | fields)

@@ -1,7 +1,7 @@
-"""The copies of a program: starting them, exchanging lines with them within limits, and ending them.
+"""Starts the copies of a program, exchanges lines with them within limits of time and memory, and ends them.
 
-Each copy leads a session, which is killed as a whole. A small separate process (`vsync.jobs.reaper`) does that if
-the harness itself is killed.
+Each copy is the leader of its own POSIX session, so that it can be killed together with its children. If the harness
+itself is killed, a small separate process (`vsync.jobs.reaper`) kills the copies.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ _WITH_REPLIES: Final = ": send packets without in_reply_to, or give --real-time"
 
 
 class Node(Protocol):
-    """A copy of a program, as a run sees it."""
+    """The interface through which a run talks to one copy of the program under test."""
 
     stderr: bytearray
     last_lines: deque[bytes]
@@ -57,17 +57,20 @@ class Node(Protocol):
 
 
 class Nodes(Protocol):
-    """The copies of a program, by the names of their nodes."""
+    """The interface through which a run starts and ends the copies of the program, one copy for each node."""
 
     def start(self, names: Iterable[str]) -> dict[str, Node]:
-        """Return a copy for each name, ready for `init`."""
+        """Return a copy of the program for each node name, ready to receive `init`."""
 
     def end_run(self, *, keep: bool, broken: str = "") -> None:
-        """End the copies, or `keep` all but a `broken` one for the next run."""
+        """End all copies of the program.
+
+        With ``keep``, end only the node ``broken``, and leave the rest for the next run.
+        """
 
 
 class NodeProcess:
-    """A copy of a program in a process."""
+    """One copy of the program under test, which runs as a child process and is driven through pipes."""
 
     def __init__(self, name: str, command: Sequence[str], memory_mib: int, folder: str | None) -> None:
         self.name = name
@@ -95,7 +98,7 @@ class NodeProcess:
         self._lines_read = self._bytes_read = 0  # in this step, with blank lines
         self._has_written_done = False
         self._seconds_left = 0.0  # for this step
-        self._last_line = b""  # that is complete, and not blank
+        self._last_line = b""  # the last complete line that is not blank
         self._has_written_too_much = False
 
     def step(self, line: bytes, seconds: float, *, is_init: bool = False) -> list[Output]:
@@ -137,7 +140,10 @@ class NodeProcess:
         raise Misbehaviour(f"did not write {_word(end)} within {seconds:g} s. {hint}{own_timers}", is_costly=True)
 
     def send(self, line: bytes) -> None:
-        """Write an input. What the pipe has no room for is written while waiting for output."""
+        """Write a line to the node's standard input, without blocking.
+
+        If the pipe is full, the rest is buffered, and written while the harness waits for output.
+        """
         was_waiting = bool(self._unsent)
         self._unsent += line
         if len(self._unsent) > STEP_BYTES_MAX:
@@ -154,7 +160,7 @@ class NodeProcess:
             self._poll.unregister(self._input)
 
     def lines(self, seconds: float) -> list[bytes]:
-        """Wait at most so long for output, and return the complete lines that have come."""
+        """Wait at most ``seconds`` for output of the node, and return the complete lines that have arrived."""
         lines: list[bytes] = []
         if time.monotonic() > self._measure_at:
             self._check_memory()
@@ -177,7 +183,7 @@ class NodeProcess:
         return [*filter(bytes.strip, lines)]
 
     def read(self, line: bytes) -> Output:
-        """Return what a line says, and keep it for error messages."""
+        """Parse a line of the node's output, and remember the line for error messages."""
         self.last_lines.append(line)
         return read_output(line, self.name)
 
@@ -189,9 +195,10 @@ class NodeProcess:
             raise Misbehaviour(f"floods its output: it wrote more than {limits} in one step", is_costly=True)
 
     def finishes_oversized_step(self) -> bool:
-        """Return whether the node has written too much, but still ends its step in time, unlike an endless loop.
+        """Return whether a node that has exceeded the limit on its output still ends the step in time.
 
-        The rest of the step's output is discarded.
+        This distinguishes a step that is merely too large from an endless loop. The rest of the step's output is
+        discarded. The result is False if the node has not exceeded the limit.
         """
         if not self._has_written_too_much:
             return False
@@ -213,7 +220,7 @@ class NodeProcess:
             pipe.close()
 
     def _waits(self) -> Iterator[float]:
-        """Yield the time that the step has left, before each wait for output."""
+        """Yield the seconds that remain for the current step, once before each wait for the node's output."""
         while self._seconds_left > 0:
             began = time.monotonic()
             yield self._seconds_left
@@ -231,7 +238,7 @@ class NodeProcess:
             )
 
     def _read_errors(self) -> bool:
-        """Keep what has come on standard error, and return whether there was anything."""
+        """Append any pending standard error of the node to `stderr`, and return whether there was any."""
         try:
             data = os.read(self._errors, _CHUNK)
         except BlockingIOError:
@@ -260,12 +267,12 @@ class NodeProcess:
 
 
 class Processes:
-    """The copies of a program in processes. Use it in a `with` statement, at whose end none is left.
+    """Runs the copies of a program as child processes. Use it in a `with` statement, which kills them on exit.
 
     Args:
         command: The program and its arguments.
         memory_mib: How much resident memory each copy may have.
-        folder: Where it runs; by default in the current directory.
+        folder: The program's working directory; by default the current directory.
     """
 
     def __init__(self, command: Sequence[str], memory_mib: int, folder: str | None = None) -> None:
@@ -273,7 +280,7 @@ class Processes:
             raise EngineError("vsync conform needs Linux or macOS. On Windows, run it in WSL")
         self._command, self._memory_mib, self._folder = command, memory_mib, folder
         self._reaper = Reaper()
-        self._data: Path | None = None  # has the directories of the nodes
+        self._data: Path | None = None  # the temporary parent of the nodes' directories
         self.running: dict[str, NodeProcess] = {}
 
     def __enter__(self) -> Self:
@@ -288,7 +295,7 @@ class Processes:
                 self._data = None
 
     def directory(self, name: str, *, is_empty: bool) -> Path:
-        """Return the directory for the files of a node, perhaps after removing them."""
+        """Return the temporary directory for the files of a node. With ``is_empty``, delete its contents first."""
         self._data = self._data or Path(tempfile.mkdtemp(prefix="vsync-nodes-"))
         path = self._data / name
         if is_empty and path.is_dir() and any(path.iterdir()):
@@ -297,7 +304,10 @@ class Processes:
         return path
 
     def start(self, names: Iterable[str]) -> dict[str, Node]:
-        """Return a copy for each name, ready for `init`. Raises InputError if the program cannot be started."""
+        """Return a process for each node name, ready to receive `init`, and start the processes that are not running.
+
+        Raises InputError if the program cannot be started.
+        """
         nodes: dict[str, Node] = {}
         for name in names:
             if name not in self.running:
@@ -310,7 +320,7 @@ class Processes:
         return nodes
 
     def end_run(self, *, keep: bool, broken: str = "") -> None:
-        """End the copies, or `keep` all but a `broken` one for the next run."""
+        """Kill all processes. With ``keep``, kill only the node ``broken``, and leave the rest for the next run."""
         for name in [name for name in self.running if name == broken or not keep]:
             with deferred_signals():
                 node = self.running.pop(name)
@@ -318,7 +328,7 @@ class Processes:
                 self._reaper.forget(node.process.pid)
 
     def wait_for_output(self, names: Iterable[str], seconds: float) -> None:
-        """Wait at most so long until one of these nodes has written something."""
+        """Wait until one of the named nodes has written something, but for no longer than ``seconds``."""
         poll = select.poll()
         for name in names:
             for descriptor in self.running[name].readable:

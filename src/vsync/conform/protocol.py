@@ -20,7 +20,7 @@ LOG_VERSION: Final = 2
 HARNESS: Final = "c1"
 """The name of the harness in `src` and `dest`. Maelstrom's clients have such names."""
 OF_HARNESS: Final = "Harness!"
-"""The beginning of the names of the actions that the harness adds to those of a program."""
+"""The prefix of the names of the actions that the harness adds to a trace, beside the program's own actions."""
 FEATURES: Final = ("reset", "uniform", "gbcast", "leave", "flush", "restart")
 LOG_FEATURES: Final = ("reset", "restart", "read", "compact", "membership", "connections")
 
@@ -32,11 +32,11 @@ RUN_BYTES_MAX: Final = 128 << 20
 RUN_EVENTS_MAX: Final = 10_000
 
 HEAD_BYTES: Final = 500
-"""How much of a packet is searched for words. No longer text is cached."""
+"""How many bytes of a packet are searched for the words of its kind. Longer lines are also not cached."""
 SHOWN_MAX: Final = 200
 """How many characters of a line a report shows."""
 CACHED_LINES: Final = 8_192
-"""Most lines recur from run to run, so what they mean is cached."""
+"""The size of the caches of parsed lines. Caching pays because most lines recur from run to run."""
 
 _WORD: Final = re.compile(rb'"(?i:type|kind)"\s*:\s*"?([\w.-]{1,32})|:\s*"([A-Za-z][A-Za-z_-]{1,31})"')
 _KIND_WORDS: Final = 3
@@ -46,10 +46,11 @@ Name = Annotated[str, Meta(min_length=1, max_length=200)]
 
 
 class Misbehaviour(Exception):
-    """A program has broken the protocol. The message continues a sentence whose subject is the node.
+    """Raised when a program breaks the protocol of the harness.
 
-    `is_costly` says that repeating it takes long, as for a hang or a flood; `has_died`, that the process has ended with
-    an error code or by a signal.
+    The message is a sentence without its subject, such as "exited with code 1", and the node's name is put before it.
+    `is_costly` says that repeating the failure takes long, as for a hang or a flood. `has_died` says that the process
+    has ended with an error code or by a signal.
     """
 
     def __init__(self, what: str, *, is_costly: bool = False, has_died: bool = False) -> None:
@@ -58,26 +59,27 @@ class Misbehaviour(Exception):
 
 
 class Packet(Struct, frozen=True):
-    """A line to another node. Its body is passed on as it was written."""
+    """A message from one node to another. The harness passes its body on unchanged."""
 
     dest: str
     body: bytes
 
     @property
     def kind(self) -> str:
-        """What sort of packet this is; see `kind_of`."""
+        """The packet's `type` and the first words in its body, such as "data flush"; see `kind_of`."""
         return kind_of(self.body)
 
     @property
     def name(self) -> str:
-        """What a report calls this packet: its top-level `type`, or its kind if it has none."""
+        """The name of this packet in a report: its top-level `type`, or its `kind` if it has no type."""
         return top_level_type(self.body) or self.kind
 
 
 def kind_of(text: bytes) -> str:
-    """Return the words by which the search aims at a JSON object, and by which an `Until` finds it.
+    """Return a few words that classify a JSON object, such as "data flush" for a packet.
 
-    These are its top-level `type`, and the first words that are values at any depth, such as "data flush".
+    The words are the object's top-level `type`, and the first words that are values at any depth. The search uses them
+    to tell kinds of packets apart, and the move `Until` to find a packet.
     """
     return _kind_cached(text) if len(text) <= HEAD_BYTES else _kind(text)
 
@@ -99,7 +101,10 @@ _read_typed = msgspec.json.Decoder(_Typed).decode
 
 
 def top_level_type(text: bytes) -> str:
-    """Return the `type` of a JSON object, if that is a string or an integer. Only its printable beginning counts."""
+    """Return the `type` field of a JSON object as text, or an empty string unless the field is a string or an integer.
+
+    A long value is truncated, and unprintable characters are removed.
+    """
     try:
         return "".join(filter(str.isprintable, str(_read_typed(text).type)[:_TYPE_LETTERS])).strip()
     except (msgspec.DecodeError, UnicodeError, RecursionError):
@@ -117,25 +122,25 @@ class View(Struct, frozen=True):
 
 
 class _Body(Struct, frozen=True, tag_field="type"):
-    """A body that is addressed to the harness."""
+    """The base class of the messages that a node writes to the harness, as opposed to packets for other nodes."""
 
 
 class Features(_Body, frozen=True, tag="features"):
-    """The optional parts of the protocol that the program implements."""
+    """A node declares which optional parts of the protocol its program implements."""
 
     features: tuple[str, ...]
 
 
 class InitOk(_Body, frozen=True, tag="init_ok"):
-    """The end of the step of `init`."""
+    """A node's last output in response to `init`, which ends that step."""
 
 
 class Done(_Body, frozen=True, tag="done"):
-    """The end of any other step."""
+    """A node's last output in response to any input other than `init`, which ends that step."""
 
 
 class SetTimer(_Body, frozen=True, tag="set_timer"):
-    """Sets a timer, in place of an earlier one of this name."""
+    """A node asks the harness to set a timer, which replaces any earlier timer of the same name."""
 
     timer: Name
     after_ms: Annotated[int, Meta(ge=1, le=2**53)]
@@ -148,20 +153,20 @@ class CancelTimer(_Body, frozen=True, tag="cancel_timer"):
 
 
 class MulticastOk(_Body, frozen=True, tag="multicast_ok"):
-    """The multicast of a message begins."""
+    """A node reports that it begins to multicast a message that it was asked to send."""
 
     message: Name
 
 
 class Deliver(_Body, frozen=True, tag="deliver"):
-    """The application gets a message."""
+    """A node delivers a message to its application."""
 
     message: Name
     sender: Name
 
 
 class Install(_Body, frozen=True, tag="install"):
-    """The application gets a view; a joiner gets the state with its first."""
+    """A node installs a view. The first install of a joining node also carries the group's state."""
 
     view: View
     state: tuple[Name, ...] | None = None
@@ -170,7 +175,7 @@ class Install(_Body, frozen=True, tag="install"):
 
 
 class Safe(_Body, frozen=True, tag="safe"):
-    """A message is stable."""
+    """A node reports that a message is stable, which means that all its destinations have it."""
 
     message: Name
 
@@ -184,13 +189,13 @@ class Excluded(_Body, frozen=True, tag="excluded"):
 
 
 class Store(_Body, frozen=True, tag="store"):
-    """Sets keys of the stable storage, all or none. The value `null` removes a key."""
+    """A node writes keys to its stable storage, atomically. The value `null` removes a key."""
 
     values: dict[str, Raw]
 
 
 class Action(_Body, frozen=True, tag="action", omit_defaults=True):
-    """The node has taken a step of its own specification. Only a trace module reads it."""
+    """A node reports that it has taken an action of the user's TLA+ specification. Only trace validation reads this."""
 
     action: Name
     arguments: dict[str, Any] | None = None
@@ -198,20 +203,26 @@ class Action(_Body, frozen=True, tag="action", omit_defaults=True):
 
 
 class Apply(_Body, frozen=True, tag="apply"):
-    """The state machine has appended an entry to its list, which is now `index` long."""
+    """A node of a log reports that its state machine has appended `entry` to its list, at position `index`."""
 
     index: Annotated[int, Meta(ge=1, le=2**53)]
     entry: Name
 
 
 class Snapshot(_Body, frozen=True, tag="snapshot"):
-    """The list of the state machine has been replaced. Go writes `null` for an empty list."""
+    """A node of a log reports that the list of its state machine has been replaced by `entries`.
+
+    `entries` may be None, because Go writes `null` for an empty list.
+    """
 
     entries: tuple[Name, ...] | None
 
 
 class Ok(_Body, frozen=True, tag="ok", omit_defaults=True):
-    """A request has succeeded. A proposal may be told its `index`, and a read gets the `entries`."""
+    """A node of a log reports that a request has succeeded.
+
+    The answer to a proposal may include the entry's `index`. The answer to a read has the `entries`.
+    """
 
     id: Name
     index: Annotated[int, Meta(ge=1, le=2**53)] | None = None
@@ -219,14 +230,14 @@ class Ok(_Body, frozen=True, tag="ok", omit_defaults=True):
 
 
 class Refused(_Body, frozen=True, tag="refused"):
-    """A request has had no effect, and never will. The `reason` is only for reports."""
+    """A node of a log reports that a request has had no effect, and never will. The `reason` is only for reports."""
 
     id: Name
     reason: str | None = None
 
 
 class Error(_Body, frozen=True, tag="error"):
-    """What Maelstrom's libraries reply if a handler fails."""
+    """The reply that Maelstrom's node libraries send when a handler fails. It counts as a violation of the protocol."""
 
     text: str = ""
 
@@ -281,12 +292,15 @@ def shown(line: bytes) -> str:
 
 
 def input_line(source: str, node: str, body: bytes, now_ms: int) -> bytes:
-    """Return the line that gives a node an input. The names are the harness's own, so they need no escapes."""
+    """Return the JSON line that gives a node an input.
+
+    The names of the nodes are not escaped, because the harness has chosen them itself.
+    """
     return b'{"src":"%b","dest":"%b","now_ms":%d,"body":%b}\n' % (source.encode(), node.encode(), now_ms, body)
 
 
 def read_output(line: bytes, node: str) -> Output:
-    """Return what a line of a node says. Raises Misbehaviour if the protocol has no such line."""
+    """Parse a line that ``node`` has written. Raises Misbehaviour if the line is not valid in the protocol."""
     return _parse_cached(line, node) if len(line) <= HEAD_BYTES else _parse(line, node)
 
 

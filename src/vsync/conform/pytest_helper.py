@@ -1,4 +1,4 @@
-"""`assert_conforms`, for test suites."""
+"""Provides `assert_conforms`, which runs a conformance test from a test suite such as pytest's."""
 
 from __future__ import annotations
 

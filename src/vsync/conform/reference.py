@@ -37,7 +37,10 @@ Line = dict[str, Any]
 
 
 class Speaker:
-    """What any node does that speaks the protocol: it collects the lines of a step, and ends it."""
+    """The base class of nodes, written in Python, that speak the protocol of `vsync conform`.
+
+    It collects the output lines of each step, and adds the line that ends the step. A subclass implements `step`.
+    """
 
     def __init__(self, init: Line) -> None:
         self.name: str = init["node_id"]
@@ -45,14 +48,17 @@ class Speaker:
         self._out: list[Line] = []
 
     def handle(self, source: str, body: Line, now_ms: int) -> list[Line]:
-        """Take one input, and return what the node writes."""
+        """Process one input, and return all lines that the node writes in response."""
         self._out, self.now_ms = [], now_ms
         self.step(source, body)
         self.tell("init_ok" if source == HARNESS and body["type"] == "init" else "done")
         return self._out
 
     def step(self, source: str, body: Line) -> None:
-        """Handle one input."""
+        """Handle one input from ``source``, which is the harness or another node.
+
+        Write outputs with `tell` and `send`.
+        """
         raise NotImplementedError
 
     def tell(self, kind: str, **fields: object) -> None:
@@ -60,12 +66,12 @@ class Speaker:
         self.send(HARNESS, kind, **fields)
 
     def send(self, dest: str, kind: str, **fields: object) -> None:
-        """Write a line."""
+        """Write a message of the type ``kind`` to ``dest``, with ``fields`` as the rest of its body."""
         self._out.append({"src": self.name, "dest": dest, "body": {"type": kind, **fields}})
 
 
 class ReferenceNode(Speaker):
-    """A site with a member of the group."""
+    """A node of the reference program: one vsync site, with one process that is a member of the group under test."""
 
     def __init__(self, init: Line) -> None:
         super().__init__(init)
@@ -75,9 +81,10 @@ class ReferenceNode(Speaker):
         self._state: list[str] = []
         self._joined_with: Line = {}
         self._unsafe: list[ProcessMessage] = []
-        self._blocks: dict[str, tuple[str, str]] = {}  # of states, until they are acknowledged; each with its joiner
+        # The unacknowledged transfers of state, by key: the joiner and the encoded chunks.
+        self._blocks: dict[str, tuple[str, str]] = {}
         self._blocks_sent = 0
-        self._blocks_had: dict[str, int] = {}  # by donor
+        self._blocks_had: dict[str, int] = {}  # for each donor, the number of the latest transfer received
         self._is_reviewing = False
         self._group: Address | None = None
         self._contacts = tuple(site_of(name) for name in init["node_ids"] if name != self.name)
@@ -91,7 +98,7 @@ class ReferenceNode(Speaker):
         self._linked = LinkedSite(self._site, recording=False, wide=True)
 
     def step(self, source: str, body: Line) -> None:
-        """Handle one input."""
+        """Pass one packet, or one input from the harness, to the site."""
         if source != HARNESS:
             self._packet(source, body)
         else:
@@ -161,7 +168,11 @@ class ReferenceNode(Speaker):
                     self._call(self._site.bulk_received(block))
 
     def _catch_up(self) -> None:
-        """Do what had to wait for a view or for the directory, and keep the site's suspicions those of the harness."""
+        """Do the work that had to wait until the site had a view or the directory of groups.
+
+        A joining node joins the group once it has the directory, and the harness's suspicions are passed to the site.
+        If the site suspects a node that the harness does not, a timer is set to withdraw that suspicion.
+        """
         site = self._site
         if self._is_joining and site.has_directory():
             self._is_joining = False
@@ -218,7 +229,7 @@ class ReferenceNode(Speaker):
             case effects.InstallView(view=view, group=group):
                 assert group is not None
                 self._group = group
-                # The founders joined one by one, so the group's view with all of them has their number.
+                # The n initial members joined one by one, so the harness's view 1 is the group's view n.
                 number = view.id - _founders_in(self._site) + 1
                 members = [name_of(member) for member in view.members]
                 self.tell("install", view={"id": number, "members": members}, **self._joined_with)
@@ -232,7 +243,10 @@ class ReferenceNode(Speaker):
                 self.tell("excluded")
 
     def _send_blocks(self) -> None:
-        """Be the bulk channel, which real nodes have in a stream of its own: repeat until acknowledged."""
+        """Send all unacknowledged chunks of state to their joiners, and set a timer to send them again.
+
+        This stands in for the separate stream over which real nodes transfer state.
+        """
         for key, (joiner, blocks) in self._blocks.items():
             if not self._site.is_outsider(site_of(joiner)):
                 self.send(joiner, "block", key=key, blocks=blocks)
@@ -240,14 +254,14 @@ class ReferenceNode(Speaker):
 
 
 class Program:
-    """What one process of the program does with its input: each `init` makes a new node."""
+    """The input handling of one process of the program. Each `init` creates a new node, which gets the later inputs."""
 
     def __init__(self, new_node: Callable[[Line], Speaker] = ReferenceNode) -> None:
         self._new_node = new_node
         self._node: Speaker | None = None
 
     def answer(self, text: bytes) -> bytes:
-        """Return the lines of the step that this line begins."""
+        """Handle one input line from the harness, and return the encoded output lines."""
         line = msgspec.json.decode(text)
         if line["src"] == HARNESS and line["body"]["type"] == "init":
             self._node = self._new_node(line["body"])
@@ -268,10 +282,10 @@ _ENCODER: Final = msgspec.json.Encoder()
 
 @functools.cache
 def founders(count: int) -> dict[Address, bytes]:
-    """Return the sites of a new system, pickled, at the moment when each has a member in the group and all is quiet.
+    """Return the pickled sites of a new cluster of ``count`` nodes, in which every site has already joined the group.
 
-    The protocol gives the first view, but sites form a group by exchanging packets. So each node plays that exchange
-    through by itself, with the same result, and takes its own part.
+    The harness expects the nodes to start in the first view, but sites can only form a group by exchanging packets. So
+    each node simulates that whole exchange by itself, with the same result, and picks its own site.
     """
     view = SiteView(id=1, sites=tuple(Address.of_site(number) for number in range(1, count + 1)))
     sites = {who: Site(who, view, recording=False) for who in view.sites}
@@ -304,12 +318,12 @@ def _founders_in(site: Site) -> int:
 
 
 def site_of(name: str) -> Address:
-    """Return the site of a node."""
+    """Return the address of the site that a node name such as "n2" stands for."""
     return Address.of_site(int(name[1:]))
 
 
 def name_of(address: Address) -> str:
-    """Return the node of a site or a process."""
+    """Return the harness's name, such as "n2", for the node of a site or a process."""
     return f"n{address.site}"
 
 

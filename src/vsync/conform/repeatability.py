@@ -1,6 +1,8 @@
-"""Repeats a run, to see how reliably it recurs, and why not: the program varies, or its reset forgets too little.
+"""Repeats a run, to find out whether the program behaves the same each time, and if not, why.
 
-On another host there is a third reason: the same command starts another program there (`ProgramIdentity`).
+There are two reasons for a difference. The program may be nondeterministic, or it may fail to clear its state when a
+reused process gets a new `init` (the feature `reset`). On another host there is a third reason: the same command may
+start a different program there. `ProgramIdentity` detects that.
 """
 
 from __future__ import annotations
@@ -24,9 +26,12 @@ from vsync.conform.run import Step
 from vsync.errors import InputError
 
 REPEATS: Final = 5
-"""How often a run is repeated in used processes, and at most how often in new ones."""
+"""How often a run is repeated in reused processes, and the most times that it is repeated in new processes."""
 WORKER_TRIES: Final = 20
-"""How many chances a worker gets to repeat the first run. A program with threads may only seem deterministic."""
+"""How many attempts a worker gets to reproduce the test's first run.
+
+It gets several, because a program with threads may only have seemed deterministic.
+"""
 RUNS_VARY: Final = "The same moves can give different runs, as is usual with threads."
 _INTERPRETERS: Final = (
     "python", "pypy", "uv", "node", "npx", "deno", "bun", "java", "dotnet", "ruby", "perl", "php", "lua", "elixir",
@@ -37,12 +42,13 @@ _SCRIPTS: Final = (".py", ".js", ".cjs", ".mjs", ".ts", ".rb", ".go", ".java", "
 
 @attrs.frozen(kw_only=True)
 class Repeats:
-    """What the repeats of a run have shown.
+    """The outcome of repeating a run several times.
 
     Attributes:
         runs: The repeats.
-        difference: Where the first that differs from the original does so; empty if none does.
-        leak: If the reset is to blame for that, a run with this failure.
+        difference: A description of the first difference from the original run; empty if no repeat differs.
+        leak: A run with a failure that blames the program's reset, if state that survives a reset causes the
+            difference.
     """
 
     runs: tuple[RunResult, ...]
@@ -51,18 +57,20 @@ class Repeats:
 
     @property
     def failed(self) -> RunResult | None:
-        """The leak, or else the first repeat that has failed."""
+        """The run that shows state surviving a reset, or else the first repeat that has failed, or else None."""
         return self.leak or next((run for run in self.runs if run.failure), None)
 
 
 class _Late(Exception):
-    """Abandons a repeat."""
+    """Raised to abandon a repeat when the time limit is reached."""
 
 
 def repeated(nodes: Nodes, earlier: RunResult, is_late: Callable[[], bool], *, fresh: bool = False) -> Repeats:
-    """Repeat a run: once if it passes and comes out the same, and otherwise in both used and new processes.
+    """Play the scenario of the run ``earlier`` again, and compare the repeats with the original.
 
-    With `fresh`, it is only repeated once, in new processes. The repeats end as soon as `is_late` says so.
+    One repeat is enough if the original passed and the repeat is identical. Otherwise there are several, in both reused
+    and new processes. With ``fresh``, there is only one repeat, in new processes. The repeats end as soon as
+    ``is_late`` returns True.
     """
     used: list[RunResult] = []
     new: list[RunResult] = []
@@ -95,7 +103,11 @@ def repeated(nodes: Nodes, earlier: RunResult, is_late: Callable[[], bool], *, f
 
 
 def _leak(used: list[RunResult], new: list[RunResult]) -> RunResult | None:
-    """Blame the reset if all new processes agree, and no used one does. Threads would hardly do that by chance."""
+    """Return a failing run if the repeats show that the program retains state across a reset, and otherwise None.
+
+    The reset is blamed if all runs in new processes are identical, and every run in reused processes differs from them.
+    Threads would hardly produce that pattern by chance.
+    """
     if len(new) < REPEATS or "reset" not in new[0].features:
         return None
     differences = [first_difference(new[0].steps, run.steps, ("new process", "used process")) for run in used]
@@ -113,7 +125,10 @@ def _leak(used: list[RunResult], new: list[RunResult]) -> RunResult | None:
 
 
 def first_difference(ones: list[Step], others: list[Step], names: tuple[str, str] = ("once", "another time")) -> str:
-    """Return a few lines about the first step whose input or outputs differ in two runs; nothing if none does."""
+    """Describe the first step at which two runs differ, or return an empty string if they are the same.
+
+    ``names`` has the labels of the two runs in the description.
+    """
     for number, (one, other) in enumerate(zip_longest(ones, others), 1):
         if one is None or other is None or one.line != other.line:
             return f"One of the runs ends before step {number}."
@@ -138,12 +153,14 @@ def output_line(node: str, output: object) -> bytes:
 
 @attrs.frozen(kw_only=True)
 class ProgramIdentity:
-    """What a worker on another host compares, since its runs say nothing of the user's program if it has another.
+    """A fingerprint of the user's program, with which a worker on another host checks that it runs the same program.
+
+    The runs of a worker with a different program would say nothing about the user's program.
 
     Attributes:
-        files: A digest of each file of the program. These show an edit that only a rare run would reach.
-        first: The first run, which shows what else the program depends on, such as libraries and variables.
-        is_exact: Whether that run has always come out the same on the user's host.
+        files: A digest of each file of the program. The digests reveal an edit that only a rare run would reach.
+        first: The test's first run. Repeating it reveals differences in libraries, environment variables and the like.
+        is_exact: Whether every repeat of the first run was identical on the user's host.
     """
 
     files: Mapping[Path, str]
@@ -152,7 +169,7 @@ class ProgramIdentity:
 
     @classmethod
     def of(cls, words: Sequence[str], nodes: Nodes, first: RunResult, *, is_repeatable: bool) -> ProgramIdentity:
-        """Describe the program on this host."""
+        """Compute the fingerprint of the program on this host. ``words`` is the program's command line."""
         before = _digests(_files_of(words), Path())
         is_exact = is_repeatable
         for _ in range(REPEATS if is_repeatable else 1):
@@ -161,7 +178,10 @@ class ProgramIdentity:
         return cls(files=dict(sorted(before.items() & after.items())), first=first, is_exact=is_exact)
 
     def require_same(self, nodes: Nodes, folder: Path) -> None:
-        """Raise InputError if these nodes, which run in this folder, are another program."""
+        """Raise InputError if the worker's copy of the program differs from the user's.
+
+        ``nodes`` runs the worker's copy, and ``folder`` is its working directory.
+        """
         if difference := self._difference(nodes, folder):
             raise InputError(
                 f"the worker on {socket.gethostname()} runs another program than this host: give it the same files "
@@ -186,7 +206,10 @@ class ProgramIdentity:
 
 
 def _files_of(words: Sequence[str]) -> set[Path]:
-    """Return the files that a command names, and the modules beside a script. An interpreter may differ by host."""
+    """Return the files that make up a program: the files in its command line, and the source files beside a script.
+
+    An interpreter such as `python` is left out, because it may differ from host to host.
+    """
     named = {Path(word) for word in words[1:] if os.path.isfile(word)}
     # An adapter may well be called `./node`.
     is_own = os.path.isfile(words[0]) and Path(words[0]).resolve().is_relative_to(Path.cwd())
@@ -197,7 +220,10 @@ def _files_of(words: Sequence[str]) -> set[Path]:
 
 
 def _digests(paths: Iterable[Path], folder: Path) -> dict[Path, str]:
-    """A file that cannot be read is left out. If the program needs it, its first run shows that."""
+    """Return the SHA-256 digest of each file, with relative paths resolved in ``folder``.
+
+    A file that cannot be read is left out. If the program needs that file, its first run will show the difference.
+    """
     digests = {}
     for path in paths:
         installed = None if (folder / path).is_file() else shutil.which(path)

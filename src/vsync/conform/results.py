@@ -40,21 +40,21 @@ from vsync.traces.writer import encoded, header_fields
 
 PROTOCOL_RULE: Final = "Protocol"
 ASSERTION_RULE: Final = "Assertion"
-"""What a node of a log breaks by exiting with an error. Libraries and their adapters check invariants in that way."""
+"""The rule that a node of a log breaks by exiting with an error, as libraries do when an invariant fails."""
 SPECIFICATION_RULE: Final = "Specification"
-"""What a run breaks if the user's trace module rejects one of its actions."""
+"""The rule that a run breaks if the user's TLA+ trace module rejects one of its actions."""
 PROCESS_RULES: Final = {
     PROTOCOL_RULE: "A node must not exit, hang, or write an invalid line.",
     ASSERTION_RULE: "A node must not fail an assertion, panic or throw.",
     SPECIFICATION_RULE: "A node must take only steps that its trace module allows.",
 }
 SAVED_VERSION: Final = 3
-"""The version in which runs are saved. Up to 2, it was that of the protocol."""
+"""The version of the format of saved runs. Versions 1 and 2 were the same numbers as the protocol's versions."""
 LAST_INPUTS: Final = 4
 FIRST_EVENT_LINE: Final = 2
 """The header of a trace is its first line."""
 _PANIC: Final = re.compile(rb"panic: |fatal error: |thread .* panicked at|Exception in thread ")
-"""How Go, Rust and Java begin their last words. A long stack trace may follow."""
+"""Matches the first line of a panic or an uncaught exception in Go, Rust and Java. A long stack trace may follow."""
 
 
 @attrs.frozen(kw_only=True)
@@ -65,14 +65,14 @@ class Failure:
         kind: `"safety"` for a guarantee of the trace or of a log, `"accuracy"` and `"progress"` for a rule of the
             harness, `"validation"` if a trace module rejects a step, and `"protocol"` if the program crashed, hung or
             wrote something invalid.
-        rule: The name of the guarantee or rule. For the last kind it is `"Protocol"`, or `"Assertion"` if a node of a
+        rule: The name of the guarantee or rule. For "protocol" it is `"Protocol"`, or `"Assertion"` if a node of a
             log has exited with an error.
         sentence: What happened.
-        details: For the last kind, the node's last input and its last lines. For a lack of progress, when the
+        details: For "protocol", the node's last input and its last lines. For a lack of progress, when the
             faults ended, what each node did afterwards, and the usual causes. For a safety rule of a log, the last
             inputs of the node that broke it.
         is_costly: Whether repeating the run takes long, as after a hang or a flood.
-        needs_earlier_runs: Whether it shows only in processes that were used before, so that no replay has it.
+        needs_earlier_runs: Whether it occurs only in reused processes, so that a replay cannot show it.
         step: The index of the step in which it happened; -1 for the kind `"progress"`.
     """
 
@@ -87,13 +87,13 @@ class Failure:
 
 @attrs.frozen(kw_only=True)
 class RunResult:
-    """One run of a program.
+    """The record of one run of a program: its moves, steps and events, and its failure if it has failed.
 
     Attributes:
         settings: What it was tested for.
         scenario: What the harness was to do.
         made: The moves that applied.
-        skipped: The others, such as a multicast of a node that had crashed; also those that met no step or packet.
+        skipped: The moves without effect, such as a multicast of a crashed node, or a fault that met no packet.
         extent: How far the run went.
         steps: The inputs and outputs of the nodes.
         events: The service events, as lines of a trace.
@@ -139,11 +139,11 @@ class RunResult:
 
     @property
     def constants(self) -> dict[str, list[str]]:
-        """What a trace module is given: all nodes of the run, and the members of its first view."""
+        """The constants for the user's TLA+ trace module: all nodes of the run, and the members of its first view."""
         return {"nodes": list(node_names(self.extent.nodes)), "members": list(node_names(self.scenario.nodes))}
 
     def lines(self) -> list[dict[str, Any]]:
-        """Return the lines of its trace after the header."""
+        """Return the lines of the run's trace, without the header."""
         if not self.has_actions_in_trace:
             return self.events
         actions = ((taken.events_before, taken.as_line()) for taken in self.actions)
@@ -174,13 +174,21 @@ def play(
     busy_steps: float = math.inf,
     before_step: Callable[[], object] = lambda: None,
 ) -> RunResult:
-    """Make one run, and check it. The copies of the program are kept if it can be reset.
+    """Play a scenario against the program, check the run, and return the result.
 
-    `continue_run` may make more moves after those of the scenario. The result then has a scenario with all of them.
-    Without `has_overtime`, a log that makes no progress after the last move fails as soon as the patience is over,
-    or after `wait_steps` steps.
-    `before_step` may raise an exception to abandon the run. After `steps_max` steps, `TooLong` does.
-    After `busy_steps` steps, the run fails as too busy, unless it has violated a guarantee by then.
+    Afterwards, the program's processes are left running for the next run if the program has the feature `reset`.
+
+    Args:
+        nodes: The copies of the program.
+        settings: What the program is tested for.
+        scenario: The moves to make.
+        continue_run: Called after the moves of the scenario, and may make more. The result's scenario includes them.
+        has_overtime: If False, a log that makes no progress after the last move fails as soon as `patience_ms` has
+            passed, without the usual extra wait.
+        wait_steps: The most steps for which a log's last wait for progress may last.
+        steps_max: After this many steps, the run is abandoned with `TooLong`.
+        busy_steps: After this many steps, the run fails as too busy, unless it has already violated a guarantee.
+        before_step: Called before each step. It may raise an exception to abandon the run.
     """
 
     def check_step() -> None:
@@ -245,10 +253,11 @@ def play(
 
 
 def checked(settings: Settings, scenario: Scenario, features: tuple[str, ...], events: list[Any]) -> CheckResult:
-    """Return the checker's result for the events of a run.
+    """Check the events of a run against the guarantees, and return the checker's result.
 
-    A run has no gaps, so unless its profile changes the events, they go to the checker directly, in half the time. A
-    violation is always that of the file, as `vsync check` reports it.
+    Unless the profile changes the events, they go to the checker directly, which takes half as long as through a file.
+    That is possible because a run has no gaps. If there is a violation, the events are checked again as a file, so that
+    the result is exactly what `vsync check` reports.
     """
     reader = TraceReader(io.BytesIO(_bare_header(settings, features)), "the run")
     plan = plan_for(reader.header, CheckOptions())
@@ -272,7 +281,10 @@ def _bare_header(settings: Settings, features: tuple[str, ...]) -> bytes:
 
 @contextlib.contextmanager
 def trace_file(trace: bytes) -> Iterator[Path]:
-    """Yield a temporary file with this content. Only the checker of files applies profiles."""
+    """Write a trace to a temporary file, and yield its path.
+
+    A file is needed because only the checker of files applies profiles.
+    """
     with tempfile.NamedTemporaryFile(prefix="vsync-", suffix=".jsonl", buffering=0) as file:
         file.write(trace)
         yield Path(file.name)
@@ -302,7 +314,10 @@ _ENCODER: Final = msgspec.json.Encoder()
 
 
 def step_of(event: int, steps: list[Step]) -> int:
-    """Return the index of the step in which an event happened. A crash between two steps counts to the first."""
+    """Return the index of the step in which an event happened. ``event`` is the event's index.
+
+    A crash between two steps belongs to the earlier step.
+    """
     return max((number for number, step in enumerate(steps) if step.first_event <= event), default=-1)
 
 
@@ -328,7 +343,10 @@ def _stuck(run: Run) -> Failure | None:
 
 
 def _log_violation(run: LogRun) -> Failure | None:
-    """Return the first violation of safety, and cut the run off after its step."""
+    """Return the first safety violation of a log's run, or None.
+
+    The run is truncated after the step of the violation.
+    """
     violation = first_violation(run.events, run.settings.without)
     if violation is None:
         return None
@@ -345,7 +363,7 @@ def _log_violation(run: LogRun) -> Failure | None:
 
 
 def _last_inputs(steps: list[Step]) -> Iterator[str]:
-    """Yield the latest inputs of the node that takes the last of these steps."""
+    """Yield the lines of a report that list the latest inputs of the node which takes the last step in ``steps``."""
     node = steps[-1].node
     with_input = [step for step in steps if step.line]  # in real time, a node also acts by itself
     yield f"The inputs of {node} up to step {len(with_input)}:"
@@ -355,7 +373,10 @@ def _last_inputs(steps: list[Step]) -> Iterator[str]:
 
 
 def _log_stuck(run: LogRun) -> Failure | None:
-    """Return the lack of progress, and cut off the overtime, which is only more of the same."""
+    """Return the failure of a log that has made no progress, or None if it was not stuck.
+
+    This also removes the extra wait after the timeout (the overtime) from the run, because it shows nothing new.
+    """
     if run.stuck is None or run.stall is None:
         return None
     del run.events[run.stall.events :], run.steps[run.stall.steps :]

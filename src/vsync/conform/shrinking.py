@@ -1,7 +1,7 @@
-"""Proposes smaller scenarios, move by move. `vsync.conform.batches` tries them.
+"""Proposes smaller versions of a failing scenario, which `vsync.conform.batches` then tries.
 
-Hypothesis shrinks its draw, and so drops whole episodes. What it leaves is reduced with these candidates: first to few
-moves, and then to few steps.
+Hypothesis shrinks first, but can only drop whole episodes of a run. The functions here reduce what remains, move by
+move. The first phase aims for few moves, and the second for few steps.
 """
 
 from __future__ import annotations
@@ -49,16 +49,16 @@ HELD_MS: Final = 30
 _TIMES_MS: Final = (1, 2, 5, 10, 30, 100, 300, 1_000, 3_000)
 _SEEDS: Final = range(10)
 _BEGINNINGS: Final = range(16, 257, 16)
-"""How many of its first moves a run keeps, when its end is dropped."""
+"""The lengths, in moves, to which `_without_end` truncates a scenario."""
 
 
 Variants = Callable[[RunResult], Iterator[Scenario]]
 
 
 class Goal(NamedTuple):
-    """What a phase of shrinking makes smaller, and the variants of a run's scenario that it tries.
+    """One phase of shrinking: a measure of the size of a run, and the passes that propose smaller scenarios.
 
-    The `last_resorts` take many runs. They are for a run that is still long when no pass makes it smaller.
+    The passes in `last_resorts` take many runs. They are used only if a run is still long and no other pass helps.
     """
 
     size: Callable[[RunResult], tuple[float, ...]]
@@ -72,13 +72,16 @@ def applied(result: RunResult) -> Scenario:
 
 
 def can_shrink(failed: RunResult) -> bool:
-    """Return whether a failing run is quick enough to make it hundreds of times."""
+    """Return whether a failing run can be shrunk, which requires that it is quick enough to play hundreds of times."""
     assert failed.failure is not None
     return not (failed.settings.real_time or failed.failure.is_costly or failed.failure.kind == "validation")
 
 
 def is_same_failure(found: RunResult, smaller: RunResult) -> bool:
-    """Return whether a smaller run may replace the one that was found, whose bug must not be lost."""
+    """Return whether the run ``smaller`` fails in the same way as the run ``found``, and so may replace it.
+
+    Shrinking must not lose the original bug by drifting to a different failure.
+    """
     assert found.failure is not None
     if smaller.failure is None or smaller.failure.is_costly or smaller.failure.rule != found.failure.rule:
         return False
@@ -89,13 +92,16 @@ def is_same_failure(found: RunResult, smaller: RunResult) -> bool:
 
 
 def _works_at_first(result: RunResult) -> bool:
-    """Return whether a log acknowledges a request before the first fault."""
+    """Return whether the log in this run acknowledged any request before the first fault."""
     faults = (made.first_event for made in result.made if type(made.move) in FAULT_OF)
     return any(event["log"] == "ok" for event in result.events[: next(faults, None)])
 
 
 def _moves_first(result: RunResult) -> tuple[int, ...]:
-    """Return the number of moves, of nodes, of messages and of unusual kinds of moves, and the sum of the times."""
+    """Return a sort key by which shrinking compares runs, with the number of moves as the main criterion.
+
+    Ties are broken by the numbers of nodes, of messages in bursts and of unusual moves, and then by the total duration.
+    """
     moves = applied(result).moves
     is_log = result.settings.level == LOG
     unusual = sum(len([*_plainer(move, is_log=is_log)]) + isinstance(move, Settle) for move in moves)
@@ -107,7 +113,11 @@ def _moves_first(result: RunResult) -> tuple[int, ...]:
 
 
 def _steps_first(result: RunResult) -> tuple[float, ...]:
-    """Return the steps that the failure depends on. A reader must follow each move, so one has to save a tenth."""
+    """Return a sort key by which shrinking compares runs, mainly by the number of steps that the failure depends on.
+
+    Each move adds 10% to the key. A reader has to follow every move, so an extra move must save about a tenth of the
+    steps.
+    """
     return len(sliced(result).steps) * 1.1 ** len(result.made), *_moves_first(result)
 
 
@@ -119,7 +129,11 @@ def _rearranged(result: RunResult) -> Iterator[Scenario]:
 
 
 def _without_join(scenario: Scenario, keep_nodes: bool) -> Iterator[Scenario]:
-    """A join takes many steps. The failure may need only one more member, or only a view change."""
+    """Yield variants of a scenario in which the first join is dropped, or replaced by a crash or an extra initial node.
+
+    A join takes many steps, and the failure may need only one more member, or only some view change. With
+    ``keep_nodes``, the number of initial nodes stays the same.
+    """
     nodes, moves = scenario.nodes, scenario.moves
     if Join() not in moves:
         return
@@ -130,7 +144,10 @@ def _without_join(scenario: Scenario, keep_nodes: bool) -> Iterator[Scenario]:
 
 
 def _with_crash_in_multicast(scenario: Scenario) -> Iterator[Scenario]:
-    """A crash right after a multicast, and the faults that keep that from some nodes, may be one crash in its step."""
+    """Yield variants in which a node that multicasts and later crashes instead crashes in the middle of the multicast.
+
+    The single `Crash` also replaces the earlier faults on that node's links, which kept the message from some nodes.
+    """
     moves = scenario.moves
     for place, move in enumerate(moves):
         crash = next((each for each in moves[place:] if isinstance(each, Crash) and each.when == "now"), None)
@@ -142,7 +159,10 @@ def _with_crash_in_multicast(scenario: Scenario) -> Iterator[Scenario]:
 
 
 def _with_link_held(result: RunResult) -> Iterator[Scenario]:
-    """Packets and suspicions that do not matter, such as acknowledgements, can arrive after the failure."""
+    """Yield variants with one more `Delay` on some link, so that irrelevant inputs arrive only after the failure.
+
+    Such inputs, for example acknowledgements or suspicions, then no longer add steps to the report.
+    """
     scenario = applied(result)
     moves, names = scenario.moves, node_names(scenario.nodes + scenario.moves.count(Join()))
     for place in (0, *(n + 1 for n, move in enumerate(moves) if isinstance(move, Wait | Until))):
@@ -151,7 +171,7 @@ def _with_link_held(result: RunResult) -> Iterator[Scenario]:
 
 
 def _with_one_link(result: RunResult) -> Iterator[Scenario]:
-    """Of all the links that a partition cuts, the failure may need only one."""
+    """Yield variants in which a partition is replaced by a delay on just one of the links that it cuts."""
     names = node_names(result.scenario.nodes)
     for place, move in enumerate(applied(result).moves):
         for source, dest in permutations(names, 2):
@@ -165,7 +185,11 @@ def _spliced(result: RunResult, start: int, length: int, *new: Move) -> Scenario
 
 
 def _without_moves(length: int, result: RunResult) -> Iterator[Scenario]:
-    """Drop so many moves in a row, the last first. Timers make some runs depend on the time that these have taken."""
+    """Yield variants that each lack ``length`` consecutive moves, beginning at the end of the scenario.
+
+    Because of timers, a failure may depend on the time that the removed moves took. So a second variant puts a wait in
+    their place.
+    """
     for start in reversed(range(0, len(result.made), max(length // 2, 1))):
         yield _spliced(result, start, length)
         aim = _last_aim(result.made[start : start + length])
@@ -174,23 +198,27 @@ def _without_moves(length: int, result: RunResult) -> Iterator[Scenario]:
 
 
 def _last_aim(made: Sequence[Made]) -> Until | None:
-    """Return the `Until` with which the time of these moves ends, if there is one.
+    """Return the last of the given moves that lets time pass, if that move is an `Until`, and otherwise None.
 
-    The next move is aimed at its step. A `Wait` must not replace it, since that would miss the step as soon as the
-    program's timing changes, and the saved run would pass with its bug.
+    When shrinking removes these moves, it retains this `Until`, because the next fault is aimed at the step that it
+    finds. A `Wait` would miss that step as soon as the program's timing changed, and the saved run would then pass
+    despite the bug.
     """
     waits = [each.move for each in made if isinstance(each.move, Wait | Until | Settle | Commit)]
     return waits[-1] if waits and isinstance(waits[-1], Until) else None
 
 
 def _duration_ms(result: RunResult, start: int, length: int) -> int:
-    """Return how long these moves have taken; 0 if they are the last."""
+    """Return how long ``length`` moves took from the index ``start`` on, or 0 if they are the last moves of the run."""
     following = result.made[start + length :]
     return min(following[0].at_ms - result.made[start].at_ms, MS_MAX) if following else 0
 
 
 def _without_end(result: RunResult) -> Iterator[Scenario]:
-    """A log may be stuck long before its last move. In a livelock, the moves after that take most of the steps."""
+    """Yield truncated versions of a scenario in which a log makes no progress.
+
+    The log may be stuck long before the last move. In a livelock, the remaining moves account for most of the steps.
+    """
     if result.failure and result.failure.rule == "Progress":
         for length in _BEGINNINGS:
             if length < len(result.made):
@@ -198,7 +226,10 @@ def _without_end(result: RunResult) -> Iterator[Scenario]:
 
 
 def _without_beginning(result: RunResult) -> Iterator[Scenario]:
-    """Drop the earlier episodes of a log. Another node may then lead, so the later ones are tried with other names."""
+    """Yield variants of a log's scenario that lack its earlier episodes.
+
+    A different node may be the leader without those episodes, so each variant is also tried with two nodes swapped.
+    """
     scenario = applied(result)
     starts = [n for n, move in enumerate(scenario.moves) if n and (move == Settle() or _is_everywhere(move))]
     for start in reversed(starts):
@@ -208,9 +239,10 @@ def _without_beginning(result: RunResult) -> Iterator[Scenario]:
 
 
 def _with_first_leader(result: RunResult) -> Iterator[Scenario]:
-    """Drop the moves up to a `Commit` at chosen nodes. If they only change the leader, the first one may fail too.
+    """Yield variants of a log's scenario that skip the initial moves which may only serve to change the leader.
 
-    Without those moves, the later elections get other random numbers. So several seeds are tried.
+    All moves up to a `Commit` at chosen nodes are replaced by one plain `Commit`, since the failure may occur with the
+    first leader too. Without those moves, later elections get different random numbers, so several seeds are tried.
     """
     scenario = applied(result)
     for seed in _SEEDS:
@@ -227,7 +259,10 @@ def _with_two_swapped(scenario: Scenario) -> Iterator[Scenario]:
 
 
 def _without_heals(result: RunResult) -> Iterator[Scenario]:
-    """Let each partition and loss end by itself when a `Heal` would end it, which may be amid a millisecond."""
+    """Yield variants in which a `Heal` is removed, and the earlier partitions and losses expire at that time instead.
+
+    A `Heal` may come between two steps of the same millisecond, so both that millisecond and the next are tried.
+    """
     for place, heal in enumerate(result.made):
         for end_ms in (heal.at_ms, heal.at_ms + 1) if isinstance(heal.move, Heal) else ():
             yield _spliced(result, 0, place + 1, *(_ended_by(each, end_ms) for each in result.made[:place]))
@@ -240,7 +275,7 @@ def _ended_by(made: Made, end_ms: int) -> Move:
 
 
 def _with_commit(result: RunResult) -> Iterator[Scenario]:
-    """A wait for a leader, a proposal, and a wait for its answer may be one `Commit`."""
+    """Yield variants in which one `Commit` replaces a `Propose` and the waits around it."""
     moves = applied(result).moves
     for place in range(len(moves)):
         match moves[place:]:
@@ -251,7 +286,7 @@ def _with_commit(result: RunResult) -> Iterator[Scenario]:
 
 
 def _with_node_cut_off(result: RunResult) -> Iterator[Scenario]:
-    """Several faults of one moment may only serve to cut off one node, which a single partition does too."""
+    """Yield variants in which several simultaneous faults are replaced by one partition that isolates a single node."""
     place = 0
     for _, at_once in groupby(result.made, key=lambda made: made.at_ms):
         moves = [made.move for made in at_once]
@@ -320,7 +355,7 @@ def _plainer(move: Move, *, is_log: bool) -> Iterator[Move]:
 
 
 def _without_node(scenario: Scenario, gone: str) -> Scenario:
-    """Return the scenario without a node and its moves; the later nodes move up."""
+    """Return the scenario without the node ``gone`` and its moves. The later nodes are renumbered to close the gap."""
     names = node_names(scenario.nodes + JOINS_MAX + 1)
     new_names = dict(zip([name for name in names if name != gone], names, strict=False))
     kept = (move for move in scenario.moves if gone not in asdict(move).values())
@@ -354,5 +389,5 @@ _FEW_STEPS_OF_A_LOG: Final = Goal(_steps_first, (_with_shorter_times, *_SIMPLER)
 
 
 def goals(settings: Settings) -> tuple[Goal, Goal]:
-    """Return the two phases of shrinking."""
+    """Return the two phases of shrinking for the level of a test: the first removes moves, and the second steps."""
     return (_FEW_MOVES_OF_A_LOG, _FEW_STEPS_OF_A_LOG) if settings.level == LOG else (FEW_MOVES, FEW_STEPS)

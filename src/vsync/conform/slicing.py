@@ -24,9 +24,9 @@ from vsync.conform.run import Step
 def sliced(result: RunResult) -> RunResult:
     """Return a failing run with only the steps that its failure depends on.
 
-    A lack of progress depends on all steps, and so may a rejection by a trace module, and anything in real time. Such
-    runs are returned as they are.
-    So are those of a log, whose rules speak of what came first in time, also at nodes that know nothing of each other.
+    Some runs are returned unchanged. A lack of progress depends on all steps, and so may a rejection by a trace module,
+    or any failure in real time. The rules of a log refer to what came first in time, even at nodes that have not heard
+    from each other.
     """
     failure = result.failure
     if failure is None or failure.kind in ("progress", "validation") or failure.is_costly or result.settings.real_time:
@@ -59,9 +59,10 @@ def sliced(result: RunResult) -> RunResult:
 
 
 def _first_deliveries(result: RunResult, events: list[int]) -> list[int]:
-    """Return a delivery of each message that these events multicast, if its sender may have lost it in a restart.
+    """Return the indexes of additional delivery events that a shortened run must retain to show the violation.
 
-    A message that nobody delivers may be lost so. A cut without the delivery would look like such a legal run.
+    A sender that restarts may legally lose a message that no node delivers. So for each multicast among ``events``
+    whose sender restarts, this returns the first delivery. Without that delivery, the shortened run would look legal.
     """
     restarted = {made.move.node for made in result.made if isinstance(made.move, Restart)}
     first: dict[str, int] = {}
@@ -77,9 +78,11 @@ def _checked(cut: RunResult) -> CheckResult:
 
 
 def _cut(result: RunResult, roots: Sequence[int], events: Iterable[int]) -> tuple[RunResult, dict[int, int]]:
-    """Return the causal past of these steps and events, and for each line of its trace the line in the whole trace.
+    """Reduce a run to the steps whose indexes are in ``roots``, and the steps that causally precede them.
 
-    All founders get their `init`, and the crashes and joins up to the end of the cut remain.
+    Return the reduced run, and a map from the line numbers of its trace to those of the whole trace. The reduced run
+    extends at least to the last of ``events``. It also retains the `init` of each initial node, and all crashes and
+    joins up to its end.
     """
     steps = result.steps
     end = max([*(event + 1 for event in events), *(steps[n].events.stop for n in roots)])

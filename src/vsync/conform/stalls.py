@@ -49,11 +49,11 @@ class _Traffic:
 
 
 class Activity:
-    """The packets and timers of one node.
+    """A summary of the packets that one node sent and the timers that it set, for the report of a lack of progress.
 
     Attributes:
-        last_packet: What it has last sent in the whole run, and when; empty if it has never sent anything.
-        timers: When each of its timers that are set is due.
+        last_packet: A description of the node's last packet in the whole run; empty if it has never sent one.
+        timers: For each timer that is still set, the time at which it is due.
     """
 
     def __init__(self, run: Engine, node: str) -> None:
@@ -95,7 +95,7 @@ class Activity:
                     traffic.last_ms, traffic.last_body = at_ms, body
 
     def rows(self) -> Iterator[str]:
-        """Yield the rows of the report."""
+        """Yield the lines of the report about this node: its packets, its timers, and the end of its standard error."""
         yield from labelled("sent", self._sent())
         if self.timers or not self._run.settings.real_time:  # in real time, the program has timers of its own
             yield from labelled("timers", [self._timers()])
@@ -123,21 +123,21 @@ class Activity:
 
 
 def labelled(label: str, lines: Iterable[str]) -> Iterator[str]:
-    """Yield lines as a row of a node, with the label before the first."""
+    """Yield indented lines for a report, with ``label`` in a left column beside the first line."""
     for line in lines:
         yield f"  {label:<11}{line}"
         label = ""
 
 
 def some(words: Sequence[str]) -> str:
-    """Return the first few of these words, and how many more there are."""
+    """Join ``words`` with commas. A long list is shortened to its first few items and "and N more"."""
     if len(words) <= ROWS_MAX:
         return ", ".join(words)
     return f"{', '.join(words[: ROWS_MAX - 1])} and {len(words) - ROWS_MAX + 1} more"
 
 
 def end_of_faults(run: Engine) -> str:
-    """Return sentences that say since when nothing has hindered the nodes."""
+    """Return the sentences of a report that say when the last fault ended, and which nodes are down."""
     if not run.extent().faults and not run.calm_ms():
         return "No fault has had an effect in this run: all nodes ran, and every packet arrived."
     down = [name for name in run.nodes if not run.is_running(name)]

@@ -1,12 +1,12 @@
-"""Has TLC validate the steps that a program writes, against the user's trace module.
+"""Uses TLC to check the actions that a program reports against the user's TLA+ trace module.
 
-The hundred runs of a batch are validated together once they have passed, so that those with equal constants share one
-loading of the module. Of the rejected runs, the shortest is reported, and is not shrunk. `vsync replay` says that it
-fails if the program takes the same steps up to the rejected one, and is undecided if it takes others. A run with a step
-that cannot be checked is saved too.
+The hundred runs of a batch are validated together once they have passed, so that runs with equal constants share one
+loading of the module. The shortest rejected run is reported, and is not shrunk. In `vsync replay`, that run fails if
+the program takes the same steps up to the rejected one, and is undecided if the program takes other steps. A run with a
+step that cannot be checked is saved too.
 
-All runs that were made are validated, even after the time limit. After a signal they are not, and the last message
-says how many were.
+All runs that were made are validated, even after the time limit. A signal stops the validation, and the last message
+then says how many runs were validated.
 """
 
 from __future__ import annotations
@@ -27,13 +27,13 @@ from vsync.modelcheck.validation.own.validator import Validator
 
 
 class Validation:
-    """The validation of one test, whose failing run goes into `folder`. Use it in a `with` statement.
+    """Checks the runs of one test against the user's TLA+ trace module. Use it in a `with` statement.
 
-    Raises InputError if `spec_directory` has no trace module that can work.
+    ``folder`` is where a failing run is saved. Raises InputError if ``spec_directory`` has no usable trace module.
 
     Attributes:
         module: The name of the trace module.
-        counts: The steps that it has accepted so far.
+        counts: Statistics of the steps that the module has accepted so far.
         on_progress: Called whenever TLC has accepted more steps.
     """
 
@@ -61,7 +61,11 @@ class Validation:
         return tuple(sorted(self._validator.warnings))
 
     def require_steps(self, first_runs: Sequence[RunResult]) -> None:
-        """Raise InputError if the program has written no step in the fixed runs, which have some of everything."""
+        """Raise InputError if the program has reported no TLA+ action in the test's first runs.
+
+        These runs exercise a little of everything, so a program without actions in them would leave nothing to
+        validate.
+        """
         names = (each.action.action for result in first_runs for each in result.actions)
         if all(name.startswith(OF_HARNESS) for name in names):
             raise InputError(

@@ -1,5 +1,6 @@
 """Aimed runs: runs for situations that a random search seldom reaches, such as a crash during a flush.
 
-`families` defines them. The grader of the course plays those of each stage, and `vsync conform` those that `selection`
-chooses for its settings. The runs of `secrets` are not prepared: they watch the program, and choose their victims.
+`families` defines the prepared scenarios. The grader of the course plays the scenarios of each stage, and `vsync
+conform` plays the scenarios that `selection` chooses for its settings. The runs of `secrets` are not prepared in
+advance: they watch the program, and make those nodes fail that know something which the others do not.
 """

@@ -36,44 +36,47 @@ CBCAST: Final[Primitives] = ("cbcast",)
 ABCAST: Final[Primitives] = ("abcast",)
 BOTH: Final = CBCAST + ABCAST
 ROUNDS_MAX: Final = 6
-"""How many packets in a row a view change may take, from the crash on."""
+"""The longest chain of packets that a view change is expected to need, counted from the crash."""
 
 
 class Draw:
-    """The choices of one run. `members` has the nodes that have not failed, in the order of their roles."""
+    """The source of the random choices for one scenario of a family.
+
+    `members` lists the nodes that have not failed. Its order is random, and a family assigns roles by position in it.
+    """
 
     def __init__(self, chance: Random, nodes: int, primitives: Primitives) -> None:
         self.chance, self.primitives = chance, primitives
         self.members = chance.sample(node_names(nodes), nodes)
 
     def anyone(self, *but: str) -> str:
-        """Return a member other than these."""
+        """Return a random member that is not one of the names in ``but``."""
         return self.chance.choice([name for name in self.members if name not in but])
 
     def perhaps_leader(self) -> str:
-        """Return a member, and often the first by name, which is the one that programs choose to lead."""
+        """Return a random member, with a bias for the member with the lowest name, which programs choose as leader."""
         return self.chance.choice((min(self.members), self.anyone()))
 
     def victim(self, name: str) -> str:
-        """Note that this member fails, and return it."""
+        """Remove a node from `members` because it is going to fail, and return its name."""
         self.members.remove(name)
         return name
 
     def multicast(self, node: str) -> Multicast:
-        """Return a multicast of this node, by any primitive."""
+        """Return a move in which ``node`` multicasts, with a primitive chosen at random from `primitives`."""
         return Multicast(node, self.chance.choice(self.primitives))
 
     def pause(self, ms_max: int) -> list[Move]:
-        """Return moves in which at most so much time passes."""
+        """Return a list with one random `Wait` of at most ``ms_max`` milliseconds, or an empty list for no wait."""
         ms = self.chance.randint(0, ms_max)
         return [Wait(ms)] if ms else []
 
     def sometimes(self, *moves: Move) -> tuple[Move, ...]:
-        """Return these moves, or none."""
+        """Return either all of the given moves or none of them, with equal probability."""
         return self.chance.choice((moves, ()))
 
     def slow_link(self, ms_max: int) -> Delay:
-        """Return a delay between any two members."""
+        """Return a `Delay` of at most ``ms_max`` milliseconds on the link between two random members."""
         source = self.anyone()
         return Delay(source, self.anyone(source), self.chance.randint(1, ms_max))
 
@@ -82,7 +85,7 @@ Family = Callable[[Draw], Iterator[Move]]
 
 
 def drawn(family: Family, count: int, sizes: tuple[int, ...], primitives: Primitives = CBCAST) -> Iterator[Scenario]:
-    """Yield so many runs of a family, with each of these numbers of nodes in turn."""
+    """Yield ``count`` scenarios of a family. Their numbers of nodes cycle through ``sizes``."""
     for number in range(count):
         nodes = sizes[number % len(sizes)]
         yield Scenario(nodes, tuple(family(Draw(Random(number), nodes, primitives))))
@@ -92,7 +95,7 @@ def drawn(family: Family, count: int, sizes: tuple[int, ...], primitives: Primit
 
 
 def unreliable(family: Family) -> Family:
-    """Return a family in which packets are also lost, duplicated and reordered all along."""
+    """Return a variant of ``family`` in which packets are also lost, duplicated and reordered throughout the run."""
 
     def moves(draw: Draw) -> Iterator[Move]:
         names, chance = [*draw.members], draw.chance
@@ -109,7 +112,10 @@ def unreliable(family: Family) -> Family:
 
 
 def faults_in_a_row(draw: Draw) -> Iterator[Move]:
-    """Senders take turns. A loss hits the repair of an earlier one, or comes after the timers have come to rest."""
+    """Yield moves in which two senders, one after the other, multicast through a series of packet losses.
+
+    A loss may hit the retransmission that repairs an earlier loss, or come after the program's timers have stopped.
+    """
     chance = draw.chance
     for _ in range(2):
         sender = draw.anyone()
@@ -125,7 +131,7 @@ def faults_in_a_row(draw: Draw) -> Iterator[Move]:
 
 
 def tangle(draw: Draw) -> Iterator[Move]:
-    """Many links are slow at once, so that many messages wait for each other."""
+    """Yield multicasts over many slow links at once, so that many messages have to wait for each other."""
     delay_ms, pause_ms = draw.chance.choice((6, 20, 40)), draw.chance.choice((1, 3))
     for _ in range(draw.chance.choice((4, 6, 12))):
         yield from (draw.slow_link(delay_ms), *draw.sometimes(draw.slow_link(delay_ms)))
@@ -133,13 +139,19 @@ def tangle(draw: Draw) -> Iterator[Move]:
 
 
 def two_digits(draw: Draw) -> Iterator[Move]:
-    """The same while counters and the names of the messages pass from 9 to 10, which sorts first as a text."""
+    """Yield multicasts over slow links, at the point where counters and message names pass from 9 to 10.
+
+    This finds programs that compare numbers as text, where "10" sorts before "9".
+    """
     yield from (Burst(draw.anyone(), draw.chance.randint(6, 9), draw.primitives[-1]), Wait(5))
     yield from tangle(draw)
 
 
 def many_causes(draw: Draw) -> Iterator[Move]:
-    """A message has concurrent causes from several nodes, and an observer lacks only one of them."""
+    """Yield moves in which a message causally follows messages from several nodes.
+
+    One receiver has all of those earlier messages except one.
+    """
     observer, last, *senders = draw.members
     slow = draw.chance.choice((senders[0], max(senders)))
     yield Delay(slow, observer, 20)
@@ -148,7 +160,10 @@ def many_causes(draw: Draw) -> Iterator[Move]:
 
 
 def distant_cause(draw: Draw) -> Iterator[Move]:
-    """An observer lacks the start of a chain of causes. On the way, an old message arrives that does not know of it."""
+    """Yield moves in which one node receives the end of a causal chain of messages before its first message.
+
+    A node in the chain may also receive an old message, whose sender did not know of that first message.
+    """
     observer, sender, *_ = draw.members
     first = draw.multicast(sender)
     yield from draw.sometimes(first, Wait(5))
@@ -156,7 +171,8 @@ def distant_cause(draw: Draw) -> Iterator[Move]:
     outdated = draw.anyone(last, sender)
     yield from draw.sometimes(Delay(outdated, last, 14), draw.multicast(outdated))
     yield from (Delay(sender, observer, 28), first)
-    if first.primitive == "abcast":  # which may be waiting for the observer, so only a CBCAST can pass it on
+    # The ABCAST may be waiting for the observer, so only a CBCAST can continue the chain.
+    if first.primitive == "abcast":
         yield Multicast(sender)
     for _ in range(2):
         yield from (Wait(5), *draw.sometimes(draw.multicast(draw.anyone(observer, sender, last))))
@@ -166,7 +182,10 @@ def distant_cause(draw: Draw) -> Iterator[Move]:
 
 
 def overtaken(draw: Draw) -> Iterator[Move]:
-    """A CBCAST overtakes ABCASTs of its sender, of which only the first is then delivered before the answer."""
+    """Yield moves in which a CBCAST overtakes two earlier ABCASTs of the same sender.
+
+    Another node then replies with an ABCAST, when it has delivered only the first of the two.
+    """
     observer, sender, last, *_ = draw.members
     yield from (Multicast(sender, "abcast"), Multicast(draw.anyone(sender), "abcast"), *draw.pause(1))
     yield from (Delay(sender, observer, 20), Multicast(sender, "abcast"), Multicast(sender), Wait(2), *draw.pause(4))
@@ -174,14 +193,20 @@ def overtaken(draw: Draw) -> Iterator[Move]:
 
 
 def partly_caught_up(draw: Draw) -> Iterator[Move]:
-    """A node hears of two CBCASTs through an ABCAST, gets only the first of them, and then multicasts."""
+    """Yield moves in which a node multicasts while it has only the first of two CBCASTs.
+
+    The node already knows that both CBCASTs exist, because it has received an ABCAST that follows them.
+    """
     last, sender, between, *_ = draw.members
     yield from (Delay(sender, last, 10), Multicast(sender), Delay(sender, last, 25), Multicast(sender), Wait(2))
     yield from (Multicast(between, "abcast"), Wait(12), Multicast(last))
 
 
 def uneven_numbers(draw: Draw) -> Iterator[Move]:
-    """Only one node proposes a high number. An observer learns it, and only then gets the messages that raised it."""
+    """Yield moves in which only one node proposes a high sequence number for an ABCAST.
+
+    Another node learns the high number first, and only later receives the messages that made the number so high.
+    """
     observer, ahead, busy, *others = draw.members
     sender = draw.chance.choice((observer, *others))
     earlier = draw.anyone(observer, busy)
@@ -192,14 +217,20 @@ def uneven_numbers(draw: Draw) -> Iterator[Move]:
 
 
 def low_after_high(draw: Draw) -> Iterator[Move]:
-    """The same with concurrent messages, which no program holds back. The observer then learns a low final number."""
+    """Yield moves in which a node learns a high final sequence number for one ABCAST, and then a low one for another.
+
+    Unlike in `uneven_numbers`, the messages are concurrent, so no program holds them back for causal order.
+    """
     observer, busy, early, late, *_ = draw.members
     yield from (Multicast(early, "abcast"), Wait(1), Delay(early, observer, draw.chance.choice((1, 12, 12))))
     yield from (Delay(busy, observer, 20), Burst(busy, draw.chance.randint(2, 6), "abcast"), Multicast(late, "abcast"))
 
 
 def highest_proposal(draw: Draw) -> Iterator[Move]:
-    """One node has a higher number than all others, and its answer comes first, last or in between."""
+    """Yield moves in which one node proposes a higher sequence number for an ABCAST than all other nodes.
+
+    Random delays decide whether its proposal reaches the sender first, last or in between.
+    """
     sender, ahead, *others = draw.members
     first, second = Multicast(sender, "abcast"), Multicast(ahead, "abcast")
     yield from (Delay(sender, ahead, 8), *(Delay(name, sender, draw.chance.randint(1, 30)) for name in others))
@@ -210,14 +241,20 @@ def highest_proposal(draw: Draw) -> Iterator[Move]:
 
 
 def _last_words(draw: Draw, witness: str, late_ms: int = 60) -> Iterator[Move]:
-    """A member multicasts and fails. In time, only the witness gets the messages."""
+    """Yield moves in which a member multicasts and crashes, and only ``witness`` receives the messages promptly.
+
+    The packets to all other members are delayed by ``late_ms``.
+    """
     sender = draw.victim(draw.anyone(witness))
     yield from (Delay(sender, name, late_ms) for name in draw.members if name != witness)
     yield from (Burst(sender, draw.chance.randint(1, 2)), Wait(1), Crash(sender))
 
 
 def after_a_failure(family: Family) -> Family:
-    """Return a family that begins with some messages and a view change, which may not have ended yet."""
+    """Return a variant of ``family`` whose scenarios begin with a crash, usually after some multicasts.
+
+    The view change for that crash may still be in progress when the moves of ``family`` begin.
+    """
 
     def moves(draw: Draw) -> Iterator[Move]:
         is_over = draw.chance.random() < 0.7
@@ -231,7 +268,10 @@ def after_a_failure(family: Family) -> Family:
 
 
 def unstable(draw: Draw) -> Iterator[Move]:
-    """All members but one have a message, and have had time to tell each other, when its sender fails."""
+    """Yield moves in which a sender crashes while exactly one member lacks its message.
+
+    Before the crash, the other members have had time to tell each other that they have the message.
+    """
     lacking, sender, *_ = draw.members
     yield from draw.sometimes(Multicast(sender), Wait(2))
     yield from (Delay(sender, lacking, 330), Multicast(sender), *draw.sometimes(Burst(lacking, 2)), Wait(5))
@@ -239,7 +279,10 @@ def unstable(draw: Draw) -> Iterator[Move]:
 
 
 def outdated_report(draw: Draw) -> Iterator[Move]:
-    """What a member has reported about one view arrives in the next, in which it lacks a message."""
+    """Yield moves in which a member's report of the messages that it has is delayed into the next view.
+
+    In that view, the member lacks a message whose sender crashes. A program must not rely on the outdated report.
+    """
     failed = draw.victim(draw.anyone())
     lacking, witness, sender = draw.members
     yield from (Delay(lacking, witness, 160), Burst(sender, 2), Wait(140), Crash(failed), Settle())
@@ -247,7 +290,10 @@ def outdated_report(draw: Draw) -> Iterator[Move]:
 
 
 def late_packet(draw: Draw) -> Iterator[Move]:
-    """A message of a failed node reaches one member in some round of the flush, while others make requests."""
+    """Yield moves in which a failed node's message reaches one member during a random round of the flush.
+
+    Other members may multicast in the meantime.
+    """
     sender, chance = draw.victim(draw.anyone()), draw.chance
     witness, *others = draw.members
     yield from (Delay(sender, witness, chance.randint(1, 2 * ROUNDS_MAX)), *(Delay(sender, n, 40) for n in others))
@@ -258,7 +304,11 @@ def late_packet(draw: Draw) -> Iterator[Move]:
 
 
 def witness_fails(draw: Draw) -> Iterator[Move]:
-    """The only member with a message is unheard by some from one round on. It fails then, or when it installs."""
+    """Yield moves in which the only member that has a crashed sender's message also fails, during the flush.
+
+    From a random round on, the packets of this witness to some or all members are delayed. The witness fails shortly
+    afterwards, or when it installs the new view.
+    """
     witness, chance = draw.perhaps_leader(), draw.chance
     yield from _last_words(draw, witness)
     draw.victim(witness)
@@ -268,13 +318,17 @@ def witness_fails(draw: Draw) -> Iterator[Move]:
     yield from draw.pause(ROUNDS_MAX - 2)
     lacking = draw.anyone()
     yield Delay(witness, chance.choice((ANY, lacking)), chance.randint(8, 18))
-    for other in (name for name in draw.members if name != lacking):  # or a member that it has told installs first
+    # Or a member that has heard from it installs first.
+    for other in (name for name in draw.members if name != lacking):
         yield chance.choice((Crash(other, "install"), Delay(other, lacking, 25), Delay(witness, other, 40)))
     yield from (Wait(ROUNDS_MAX), chance.choice((Crash(witness), Suspect(witness, 20))))
 
 
 def straggler(draw: Draw) -> Iterator[Move]:
-    """Some members have installed a view and multicast in it, while another has not. Then the next one may fail."""
+    """Yield moves in which some members install a view and multicast in it, while one member is still in the old view.
+
+    A further member may then crash.
+    """
     chance = draw.chance
     yield from (*draw.sometimes(Multicast(draw.anyone())), Crash(draw.victim(draw.anyone())))
     if len(draw.members) > 3:
@@ -289,9 +343,11 @@ def straggler(draw: Draw) -> Iterator[Move]:
 
 
 def abandoned_round(draw: Draw) -> Iterator[Move]:
-    """A member lacks one answer when the flush begins again, now with a new message. All that get this one then fail.
+    """Yield moves in which a flush is interrupted by a second flush, which has a new message to pass on.
 
-    The survivor has answered in the first flush, and hears nothing in the second, so nobody may end that.
+    One member still lacks an answer from the first flush when the second begins. All members that receive the new
+    message then crash. The only survivor has answered in the first flush, but hears nothing in the second. So no member
+    may complete the second flush.
     """
     chance = draw.chance
     yield Crash(draw.victim(draw.anyone()))
@@ -304,7 +360,10 @@ def abandoned_round(draw: Draw) -> Iterator[Move]:
 
 
 def lost_cause(draw: Draw) -> Iterator[Move]:
-    """Two members fail, and one has answered the other. Each message has reached some survivors, or none."""
+    """Yield moves in which two members crash, after the second has multicast in reply to the first.
+
+    Each of the two messages has reached some of the survivors, or none.
+    """
     senders = draw.victim(draw.anyone()), draw.victim(draw.anyone())
     for sender in senders:
         for name in draw.members:
@@ -315,7 +374,10 @@ def lost_cause(draw: Draw) -> Iterator[Move]:
 
 
 def cascade(draw: Draw) -> Iterator[Move]:
-    """Members fail one after the other and in any way, amid slow links, late views and requests."""
+    """Yield moves in which members fail one after another, amid slow links, delayed views and multicasts.
+
+    Each failure is a plain crash, a crash in the middle of a step, or a wrong suspicion.
+    """
     chance = draw.chance
     for _ in range(chance.randint(2, len(draw.members) - 1)):
         for _ in range(chance.randint(0, 2)):
@@ -368,7 +430,10 @@ INTERRUPTED_FLUSHES: Final = (
     *drawn(cascade, 40, (4, 5)),
     *drawn(after_a_failure(witness_fails), 16, (4,)),
 )
-"""These find bugs that random runs and `Secrets` miss. The grader has few of those, so it needs the others."""
+"""Scenarios with a fault during a flush. They find bugs that random runs and `Secrets` miss.
+
+The grader of the course makes few random runs and few runs of `Secrets`, so it also needs the rest of `MORE_FAILURES`.
+"""
 MORE_FAILURES: Final = (
     *INTERRUPTED_FLUSHES,
     *drawn(lost_cause, 20, (4, 4, 5)),

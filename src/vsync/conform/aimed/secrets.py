@@ -1,11 +1,13 @@
-"""A search that lets a few nodes decide something that the others do not know, and then loses those few.
+"""A search that lets a few nodes decide something that the others do not know, and then takes those few nodes away.
 
-A *secret* is a view that only one node has installed, or a message that only a minority has delivered. The harness
-sees both in the outputs of any design. A run draws *obstacles* around one node, so that secrets arise, and loses all
-who share one. The others must then recover without contradicting it. Each fault outlasts the earlier ones, so old
-packets and lost nodes come back while the keepers of the next secret are away.
+A *secret* is a view that only one node has installed, or a message that only a minority has delivered. The harness can
+see both in the outputs of any program. The *keepers* are the nodes that know a secret. A run first disturbs the links
+around one node, so that a secret arises. It then *loses* the keepers: it crashes them, or cuts them off and has them
+suspected. The other nodes must recover without contradicting the secret.
 
-Faults that are drawn one by one seldom fit together. Here the victims are not drawn, but observed.
+Each fault outlasts the earlier ones, so old packets and lost nodes come back while the keepers of the next secret are
+away. Independent random faults seldom fit together like this. Here the nodes that fail are not drawn at random, but
+chosen from what the program does.
 """
 
 from __future__ import annotations
@@ -22,13 +24,16 @@ from vsync.conform.strategies.novelty import TO_SEVERAL, Knowledge, Signature, s
 from vsync.conform.strategies.watching import Draw, Watching
 
 ANSWERS_MAX: Final = 3
-"""How many deliveries are answered with a multicast."""
+"""The most multicasts that a run makes in reply to the delivery of a secret message."""
 ROUNDS_MAX: Final = 8
-"""How many rounds are watched on the way to one view."""
+"""The most protocol rounds at which a run pauses while it waits for a new view."""
 
 
 class Secrets(Watching):
-    """Makes the moves of one run of a group. Play `beginning`, and then call `continue_run`."""
+    """An adversary that removes the few nodes that know of a view or a message, so that the others must recover.
+
+    It makes the moves of one run of a group. Play the scenario `beginning`, and then call `continue_run`.
+    """
 
     _run: Run
 
@@ -39,11 +44,15 @@ class Secrets(Watching):
         self.beginning = self._new_beginning(self._pick((3, 3, 3, 3, 4, 5) if self._is_about_views else (3, 4, 5, 5)))
         primitives: Sequence[Any] = settings.used_primitives(features)
         self._mix = self._pick((primitives, self._some(primitives, 2), self._some(primitives, 1)))
-        self._until_ms = 0  # when the latest faults end
-        self._doubted = defaultdict[str, list[str]](list)  # by each node, the latest first
+        self._until_ms = 0  # the time at which the latest faults end
+        # For each node, the nodes that it has suspected, latest first.
+        self._doubted = defaultdict[str, list[str]](list)
 
     def continue_run(self, run: Run) -> None:
-        """Make secrets and lose them. End with a multicast, which shows damage that is still hidden."""
+        """Make the moves of the run: let a few nodes learn of a message or a view, and then remove those nodes.
+
+        The run ends with a multicast, which reveals damage that is still hidden.
+        """
         self._run = run
         if self._settings.reaches("state") and run.scenario.nodes < 5 and self._odds(0.15):
             run.make(Join())
@@ -63,7 +72,11 @@ class Secrets(Watching):
     # -- Secrets --------------------------------------------------------------------------------
 
     def _hide_a_message(self) -> None:
-        """Few hear one node, while all multicast. Those answer what they deliver, and are then lost with it."""
+        """Let only a few nodes receive one node's multicast, and then crash or cut off those nodes and the sender.
+
+        Other nodes multicast at the same time. Before the few receivers are removed, they may reply to what they
+        deliver.
+        """
         run, node = self._run, self._pick((self._head(), self._any_node()))
         keepers = [node, *self._some(self._others(node), self._room() - 1)]
         self._renew()
@@ -86,7 +99,10 @@ class Secrets(Watching):
         self._lose(keepers)
 
     def _leave_gaps(self) -> None:
-        """Several nodes each miss another message, while the others decide which messages all have."""
+        """Make two or three nodes multicast, and lose each of these messages on its way to one receiver.
+
+        Several nodes then lack different messages, while the group works out which messages all nodes have.
+        """
         self._renew()
         for sender in self._some(self._nodes(), self._pick((2, 3))):
             for other in self._some(self._others(sender), 1):
@@ -94,7 +110,10 @@ class Secrets(Watching):
             self._multicast(sender)
 
     def _hide_a_view(self) -> None:
-        """Lose the first node that installs a view. On the way there, a round may reach only a bare majority."""
+        """Wait until some node installs a new view, and crash or cut off that node before the others hear of the view.
+
+        Meanwhile, faults may let a round of the view change reach only a bare majority.
+        """
         rounds = set[tuple[str, frozenset[str]]]()
         latest = max((member.view.id for member in self._run.application.in_group() if member.view), default=0)
 
@@ -119,7 +138,7 @@ class Secrets(Watching):
             if obstacles and self._odds(0.4):
                 obstacles -= 1
                 self._obstruct(step.node, doubts=self._odds(0.8))
-            elif self._odds(0.4):  # it does not wait for those that it suspects
+            elif self._odds(0.4):  # the node does not wait for answers from the nodes that it suspects
                 for other in self._doubted[step.node][: self._room()]:
                     self._renew()
                     self._cut(step.node, other)
@@ -127,7 +146,10 @@ class Secrets(Watching):
     # -- Faults ---------------------------------------------------------------------------------
 
     def _obstruct(self, node: str, *, doubts: bool) -> None:
-        """Silence any of the links of a node. It and another, mostly the oldest, may suspect each other."""
+        """Block a random subset of the links to and from ``node``.
+
+        With ``doubts``, also cause a wrong suspicion between ``node`` and another node, usually the oldest.
+        """
         others = self._others(node)
         self._renew()
         for links in ([(node, other) for other in others], [(other, node) for other in others]):
@@ -155,7 +177,7 @@ class Secrets(Watching):
             run.make(Suspect(node, self._ms(self._until_ms - run.now_ms)))
 
     def _renew(self) -> None:
-        """Let the next faults outlast all so far."""
+        """Move the end of the faults to a later time, so that the next faults outlast all earlier ones."""
         self._until_ms = max(self._until_ms, self._run.now_ms) + self._lasting_ms()
 
     def _cut(self, source: str, dest: str, *, is_brief: bool = False) -> None:
@@ -175,7 +197,10 @@ class Secrets(Watching):
         self._run.make(Multicast(node, self._pick(self._mix)))
 
     def _room(self) -> int:
-        """Return how many nodes the group can lose at once."""
+        """Return how many nodes may crash or be cut off at once.
+
+        This is the largest minority. At the level `views`, which needs no majority, it is a random number.
+        """
         if self._settings.level == "views":
             return self._chance.randint(1, max(len(self._nodes()) - 2, 1))
         return max((len(self._nodes()) - 1) // 2, 1)

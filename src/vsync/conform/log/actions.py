@@ -1,6 +1,7 @@
-"""What the turns of the search mean for a log: its requests, its partitions, and the end of a recovery.
+"""Adapts the general search of `vsync.conform.strategies.turns` to a replicated log.
 
-The adversary knows nothing of the program's protocol. It takes the node that applies an entry first for the leader.
+This defines the requests, the partitions, and how to recognize the end of a recovery. The adversary knows nothing of
+the program's protocol. It assumes that the first node to apply an entry is the leader.
 """
 
 from __future__ import annotations
@@ -34,16 +35,16 @@ from vsync.conform.strategies.turns import Sees, Turns
 from vsync.conform.strategies.watching import SHORT_MS, Draw
 
 BACKLOGS: Final = (12, 12, 30, 70)
-"""So many entries at once take most libraries several messages."""
+"""The sizes of a burst of proposals. Most libraries need several messages to replicate so many entries."""
 STEPS_ENOUGH: Final = 1_500
-"""A run with so many steps gets no further turn."""
+"""Once a run has this many steps, the adversary starts no further turn of faults."""
 NODES_ENOUGH: Final = 5
 ROUTINE: Final = 2
-"""A cluster has recovered once a node has answered the same kind of packet at so many times, without any news."""
+"""How often a node must answer the same kind of packet, with nothing new between, for a recovery to count as over."""
 
 
 class LogActions(Turns):
-    """The part of a `LogAdversary` that makes moves."""
+    """The base class of `LogAdversary` that makes the individual requests and faults of a log's run."""
 
     _run: LogRun
     _relay_share = 0.15
@@ -56,7 +57,8 @@ class LogActions(Turns):
         self._election_ms = self._ms(self._timeouts_ms[-1])  # until an election has been seen
         self._cut_until_ms = 0
         self._work: set[str] = set()  # the names of the packets by which a leader spreads an entry
-        self._candidates: set[str] = set()  # the nodes that have begun another round since their last such packet
+        # The nodes that have begun another kind of round since they last spread an entry.
+        self._candidates: set[str] = set()
         self._requests: list[Callable[[str], None]] = [self._propose]
         self._grows = False  # whether most changes of this episode add a node
         self._backlog = self._pick(BACKLOGS) if self._odds(0.05) else 0
@@ -93,7 +95,10 @@ class LogActions(Turns):
         return self._run.paused if is_hit else None
 
     def _learn_from_the_first_entry(self) -> None:
-        """Note how long an election takes, and what a leader sends for an entry. A run begins with a `Commit`."""
+        """Learn from the run's first commit how long an election takes, and which packets a leader sends for an entry.
+
+        Every run begins with a `Commit`, so this can be called right after it.
+        """
         run = self._run
         self._time_an_election(run.made[1].at_ms if run.made[1:] else run.now_ms)
         first = next((each for each in run.requests.values() if each.answer == "ok"), None)
@@ -129,7 +134,7 @@ class LogActions(Turns):
     # -- Requests -------------------------------------------------------------------------------
 
     def _choose_requests(self) -> None:
-        """Choose the kinds of requests of an episode."""
+        """Choose at random which kinds of requests the next episode makes, and how often."""
         self._requests = [self._propose] * 3
         if "read" in self._features:
             self._requests += [self._read] * self._pick((0, 1, 4))
@@ -157,7 +162,10 @@ class LogActions(Turns):
         self._run.make(Compact(node))
 
     def _change_members(self, node: str) -> None:
-        """Ask a node to add another, or to remove one: itself, any, or one that it cannot reach."""
+        """Ask ``node`` to add a new member or to remove a member, at random.
+
+        The member to remove is ``node`` itself, any member, or a member that ``node`` cannot reach.
+        """
         members = self._run.members()
         if len(members) < 3 or self._odds(0.85 if self._grows else 0.15):
             if len(self._run.nodes) < NODES_ENOUGH or self._odds(0.2):
@@ -169,7 +177,10 @@ class LogActions(Turns):
         self._run.make(RemoveNode(node, self._pick(self._pick(([node], members, beyond, beyond)))))
 
     def _commit(self, nodes: Sequence[str] = (), count: int = 1) -> None:
-        """Get entries acknowledged. If that takes an election, it shows how long one takes."""
+        """Propose entries at ``nodes``, or at all members, until ``count`` entries are acknowledged or one times out.
+
+        If a commit needs an election, its duration updates the estimate of how long elections take.
+        """
         run = self._run
         for _ in range(count):
             began_ms = run.now_ms
@@ -195,7 +206,11 @@ class LogActions(Turns):
             self._commit()
 
     def _work_apart(self) -> None:
-        """The others commit, change their members and compact their logs, while the lost nodes get requests too."""
+        """Give work to both sides while some nodes are cut off from the rest.
+
+        The connected nodes commit entries, and may change their membership and compact their logs. The nodes that are
+        cut off get reads and other requests too.
+        """
         others = self._others(*self._lost)
         self._commit(others, self._pick((1, 1, 1, 2, 3)))
         if self._odds(0.5):
@@ -259,13 +274,17 @@ class LogActions(Turns):
             self._cut(victims)
 
     def _cut_ms(self) -> int:
-        """Return the length of a fault that lasts until `_heal`. Packets that are only held cannot be healed early."""
+        """Return the duration for a new network fault that is meant to last until `_heal` is called.
+
+        This also records when the fault ends. If the test has no packet loss, the duration is just a few elections,
+        because a fault that only delays packets cannot be ended early.
+        """
         ms = self._longest_ms if "loss" in self._faults else self._ms(4 * self._election_ms)
         self._cut_until_ms = max(self._cut_until_ms, self._run.now_ms + ms)
         return ms
 
     def _cut(self, side: Sequence[str]) -> None:
-        """Separate nodes from the others until `_heal`."""
+        """Cut the nodes in ``side`` off from all other nodes, until `_heal` is called."""
         if "partition" in self._faults:
             is_noticed = "connections" in self._features and "loss" in self._faults and self._odds(0.6)
             self._run.make(Partition(tuple(sorted(side)), self._cut_ms(), is_noticed))

@@ -1,8 +1,8 @@
-"""Connections that keep the order of packets and break, as TCP's do.
+"""Simulates connections that keep packets in order and can break, as TCP connections do.
 
-Each pair of nodes has one at a time. What arrives on it is a prefix of what was sent: a lost packet breaks it, and so
-does a crash of either end. The ends learn of that after its last packet, and then get a new one as soon as the network
-lets them.
+Each pair of nodes has one connection at a time. The packets that arrive on it are a prefix of the packets that were
+sent. A lost packet breaks the connection, and so does a crash of either node. The nodes learn of the break after the
+connection's last packet has arrived, and get a new connection as soon as the network allows.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ Pair = tuple[str, str]
 
 
 class Host(Protocol):
-    """What connections need of their run."""
+    """The part of a run that `Connections` needs: the current time, and which nodes are running."""
 
     now_ms: int
 
@@ -30,16 +30,16 @@ class Host(Protocol):
 @attrs.define(eq=False)
 class _Connection:
     ends: set[str] = attrs.field(factory=set)
-    """The nodes that have been told of it, and have neither crashed nor been told of its end."""
+    """The nodes that consider the connection open: they got `connected`, and have not crashed or got `disconnected`."""
     due_ms: dict[str, int] = attrs.field(factory=dict)
-    """By receiver: when its last packet arrives."""
+    """For each receiver, the time at which its last packet on this connection arrives."""
     is_broken: bool = False
     is_noticed: bool = False
-    """Whether the ends learn of the break while the network still loses packets. Otherwise they wait in silence."""
+    """Whether the nodes learn of the break promptly. Otherwise they learn of it only when the packet loss ends."""
 
 
 class Connections:
-    """The connections of a run.
+    """The simulated TCP-like connections between all pairs of nodes in a run.
 
     Args:
         host: The run.
@@ -67,7 +67,10 @@ class Connections:
                 self._review_at(self._host.now_ms, pair)
 
     def transmit(self, source: str, dest: str, arrive: Callable[[], None]) -> tuple[int, ...]:
-        """Send a packet, and return when it is due; nothing if it is lost."""
+        """Send a packet over a connection, and return a tuple with its time of arrival, which is empty if it is lost.
+
+        ``arrive`` is called when the packet arrives.
+        """
         connection = self._current.get(pair := _pair(source, dest))
         if connection is None or connection.is_broken or source not in connection.ends:
             return ()
@@ -88,13 +91,13 @@ class Connections:
                 self._break(pair, is_noticed=True)
 
     def cut(self, side: tuple[str, ...]) -> None:
-        """Break the connections across a partition, and tell their ends."""
+        """Break the connections between the nodes in ``side`` and all other nodes, and notify both ends of each."""
         for pair, connection in self._current.items():
             if connection and (pair[0] in side) != (pair[1] in side):
                 self._break(pair, is_noticed=True)
 
     def heal(self) -> None:
-        """Note that faults have ended before their time."""
+        """Try to restore all connections now, because the network faults have ended earlier than planned."""
         for pair in self._current:
             self._review_at(self._host.now_ms, pair)
 
@@ -109,7 +112,10 @@ class Connections:
         self._at(at_ms, partial(self._review, pair))
 
     def _review(self, pair: Pair) -> None:
-        """Take a pair one step closer to a working connection, or wait until that is possible."""
+        """Take the next step towards a working connection between two nodes: close a broken one, or open a new one.
+
+        If the network does not allow that yet, this schedules itself again for a later time.
+        """
         now_ms, connection = self._host.now_ms, self._current[pair]
         lossy_until_ms = self._network.lossy_until_ms(*pair)
         if connection is None:

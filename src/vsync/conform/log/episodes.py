@@ -1,6 +1,7 @@
-"""How the search composes a run of a log.
+"""The adversary that composes a random run of a replicated log.
 
-An episode is a few turns of `vsync.conform.strategies.turns`, and an ending that brings their damage to light.
+A run has one or more episodes. An episode consists of a few turns (see `vsync.conform.strategies.turns`), and an ending
+that reveals any damage that the turns have done.
 """
 
 from __future__ import annotations
@@ -20,13 +21,13 @@ from vsync.conform.strategies.novelty import Knowledge
 SIZES: Final = (3, 3, 3, 3, 3, 3, 3, 4, 5, 5)
 TURN_COUNTS: Final = (1, 1, 2, 2, 3, 3, 3, 3, 4, 5)
 RIVALS_SHARE: Final = 0.2
-"""So many of the short episodes have two candidates in one election, in place of turns."""
+"""The share of short episodes that stage an election with two rival candidates, instead of the usual turns."""
 TURNS_ENOUGH: Final = 2
-"""A run with so many turns gets no further episode. Short runs are cheap, and shrink well."""
+"""Once a run has had this many turns of faults, it gets no further episode. Short runs are cheap, and shrink well."""
 
 
 class LogAdversary(LogActions):
-    """Makes the moves of one run.
+    """Chooses the requests and faults of one random run of a replicated log, while it watches the program.
 
     Attributes:
         beginning: The scenario to play first. Then call `continue_run`.
@@ -37,7 +38,7 @@ class LogAdversary(LogActions):
         self.beginning = self._rare_beginning() or self._new_beginning(self._pick(SIZES))
 
     def continue_run(self, run: LogRun) -> None:
-        """Play the episodes. The run then settles by itself."""
+        """Make the run's episodes of requests and faults. The final check of progress is left to the run itself."""
         self._run, turns = run, 0
         if self.beginning.moves:
             self._cut_until_ms = run.calm_ms()
@@ -70,7 +71,10 @@ class LogAdversary(LogActions):
         return self._run.has_failed or len(self._run.steps) > STEPS_ENOUGH
 
     def _end_episode(self) -> None:
-        """The lost nodes come back and catch up. If another crashes for good, they are needed for a majority."""
+        """End an episode by reconnecting the nodes that were cut off, so that they have to catch up.
+
+        Sometimes another node first crashes for good, so that the returning nodes are needed for a majority.
+        """
         ending = self._weighted({"work": 4, "crash": 3, "at once": 2})
         if ending == "work" or (ending == "crash" and self._odds(0.2)):
             self._advance("none")
@@ -87,9 +91,11 @@ class LogAdversary(LogActions):
         self._is_recovering = False
 
     def _vote_twice(self) -> None:
-        """Two nodes stand in one election. The voters restart between their requests, and both get proposals.
+        """Stage an election that tests whether nodes remember their votes across a restart.
 
-        Turns give this too seldom, because a node that is lost soon campaigns for a later term than the others.
+        Two candidates stand in the same election. The voters restart between the two requests for their votes, and both
+        candidates then get proposals. Ordinary turns seldom produce this, because a node that is cut off soon campaigns
+        for a later term than the others.
         """
         run, leader = self._run, self._run.leader
         self._wait(2 * self._tick_ms)  # so that the logs are equal, and anybody may win
@@ -117,7 +123,11 @@ class LogAdversary(LogActions):
         self._wait(6 * self._tick_ms)
 
     def _await_candidate(self, among: Sequence[str]) -> Step | None:
-        """Let time pass until one of these nodes asks for votes. If it stores nothing, that is only a pre-vote."""
+        """Let time pass until a node in ``among`` asks for votes, and return that step, or None if no node does.
+
+        The step must send to several nodes. If the program uses stable storage, the step must also store something,
+        since it is otherwise only a pre-vote.
+        """
         stores = any("store" in step.moments for step in self._run.steps)
 
         def asks(step: Step) -> bool:

@@ -1,7 +1,7 @@
 """What the clients and the operator of a log see, as lines of a trace.
 
-Each is a `mark`, so every tool for traces can read and draw it. Its `label` tells people what the node `does`, and
-`log` says what kind of event it is:
+Each event has the type `mark`, which every tool for traces can read and draw. Its `label` says what the node `does`.
+The field `log` says what kind of event it is:
 
 - `propose`, `read`, `add_node`, `remove_node`: a node gets the request `id`.
 - `ok`, `refused`: it answers. A read returns `entries`, and a proposal perhaps its `index`. A refusal may have
@@ -24,7 +24,10 @@ LISTED_MAX: Final = 8
 
 
 def event(node: str, kind: str, does: str, step: int, at_ms: int, **fields: object) -> Event:
-    """Return an event."""
+    """Return an event of a log's run, as a line of a trace.
+
+    ``kind`` is its type, such as "apply". ``does`` describes it to the user, as in "applies e1 at index 1".
+    """
     when = {"step": step, "at_ms": at_ms}
     return {"event": "mark", "process": node, "label": {"does": does}, "log": kind, **fields, **when}
 

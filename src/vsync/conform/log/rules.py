@@ -28,16 +28,19 @@ FIRST_LINE: Final = 2
 
 @attrs.frozen
 class Violation:
-    """A broken rule, with the numbers of the events that show it. The last of them breaks it."""
+    """A violation of a safety rule of a log, with the indexes of the events that show it.
+
+    The last event breaks the rule.
+    """
 
     rule: str
     sentence: str
     events: tuple[int, ...]
     entries: tuple[str, ...] = ()
-    """For Agreement, the two that compete for an index."""
+    """For a violation of Agreement, the two entries that were seen at the same index."""
 
     def explanation(self, events: Sequence[Event]) -> Explanation:
-        """Return the violation in the form in which those of traces are shown."""
+        """Return the violation as an `Explanation`, the form in which `vsync check` shows the violations of a trace."""
         shown = []
         for number in sorted({*self.events}):
             each = events[number]
@@ -50,7 +53,7 @@ class Violation:
 
 
 class Log:
-    """The one list that all nodes must agree on, as far as any event has shown it.
+    """Rebuilds the agreed list of entries from the events of a run, and checks each event against that list.
 
     Args:
         events: The events of the run. Call `take` for each, in order.
@@ -58,7 +61,7 @@ class Log:
 
     Attributes:
         entries: The list.
-        violation: The first, after which no more events are taken.
+        violation: The first violation, after which further events are ignored.
     """
 
     def __init__(self, events: Sequence[Event], without: Collection[str]) -> None:
@@ -72,7 +75,7 @@ class Log:
         self._duplicated = -1  # the last event in which the network has duplicated a packet
 
     def take(self, number: int) -> None:
-        """Check the next event."""
+        """Check the event with the index ``number`` against the list, and add any new entries that the event shows."""
         if self.violation:
             return
         match self._events[number]:
@@ -90,7 +93,10 @@ class Log:
                     self._claim(index, entry, number)
 
     def _claim(self, index: int, entry: str, number: int) -> None:
-        """An event says that an entry is at an index. An acknowledgement may do so before any node has applied it."""
+        """Check and record that ``entry`` is at ``index`` of the log, as the event with the index ``number`` reports.
+
+        An acknowledgement may report an index before any node has applied the entry.
+        """
         if self.violation:
             return
         node = self._events[number]["process"]
@@ -124,7 +130,11 @@ class Log:
             self._report("Validity", f"{entry} is refused, and yet is at index {index}", *events)
 
     def _may_be_copied(self, entry: str) -> bool:
-        """A follower may forward a proposal. If that packet arrives twice, the leader takes it for two proposals."""
+        """Return whether the network may have duplicated a proposal, because it has duplicated some packet since then.
+
+        Such an entry may legally appear twice. A follower may forward a proposal, and if that packet arrives twice, the
+        leader sees two proposals.
+        """
         return self._duplicated > self._proposed[entry]
 
     def _report(self, rule: str, sentence: str, *events: int) -> None:
@@ -144,7 +154,10 @@ def first_violation(events: Sequence[Event], without: Collection[str] = ()) -> V
 
 
 def _with_acknowledgements(violation: Violation, events: Sequence[Event]) -> Violation:
-    """If two nodes disagree about entries that clients were told of, say so: a write is then lost."""
+    """Extend a violation of Agreement with any acknowledgements that clients got for the two conflicting entries.
+
+    These show that an acknowledged write is lost. Any other violation is returned unchanged.
+    """
     if violation.rule != "Agreement":
         return violation
     step = events[violation.events[-1]]["step"]
@@ -167,7 +180,10 @@ def _log_of(events: Sequence[Event], without: Collection[str]) -> Log:
 
 
 class _Calls:
-    """The proposals and reads among events that agree on one log."""
+    """The proposals and reads of a run, as a history that can be checked for linearizability.
+
+    The events must already be known to agree on one log.
+    """
 
     def __init__(self, events: Sequence[Event], without: Collection[str]) -> None:
         self._events, self._without = events, without
@@ -195,7 +211,10 @@ class _Calls:
         return bool(verdict)
 
     def _step(self, length: int, action: str, entry: Any) -> tuple[int, object]:
-        """The model of a list whose order is known, so that its length is all its state."""
+        """Apply one read or append to the sequential model of the log, and return the new state and the call's result.
+
+        The order of the entries is already known, so the model's whole state is the length of the list.
+        """
         if action == "read":
             return length, length
         if length >= len(self._order) or self._order[length] == entry:  # nobody has seen what follows the log
@@ -203,7 +222,10 @@ class _Calls:
         return length, False
 
     def violation(self) -> Violation:
-        """Put into words why the last event is not linearizable. It answers a read, or shows more of the log."""
+        """Return the stale read or the lost entry that makes the history non-linearizable.
+
+        The last event must be the one that reveals the violation. It either answers a read, or shows more of the log.
+        """
         last = len(self._events) - 1
         name = self._events[last].get("id", "")
         if self._events[last]["log"] == "ok" and "entries" in self._events[last] and (stale := self._stale(name)):

@@ -24,20 +24,27 @@ from vsync.conform.protocol import HARNESS, Misbehaviour, Output, encode
 from vsync.conform.run import Engine, RealTime
 
 TRIES: Final = 40
-"""How often the clients try again within the patience."""
+"""How often the clients retry within the timeout for progress, `patience_ms`."""
 OVERTIME: Final = 9
-"""If the patience is over without progress, the run continues for so many times the patience before it fails.
+"""The length of the extra wait, in multiples of `patience_ms`, that a log without progress gets before it fails.
 
 Elections with random timeouts can fail several times in a row, and among thousands of runs some do.
 """
 OVERTIME_SHARE: Final = 0.8
-"""The overtime ends early at this share of a run's limits. Otherwise a busy program would be blamed for a flood."""
+"""The extra wait for progress ends early once the run has used this share of its limit on steps, events or bytes.
+
+Otherwise a busy program would be blamed for flooding the network.
+"""
 REASON_MAX: Final = 100
 
 
 @attrs.frozen(kw_only=True)
 class Stall:
-    """A wait for progress in which the patience ran out: its first event, and how far the run was at its end."""
+    """A record of a wait for progress that has timed out.
+
+    `first_event` is the index of the wait's first event. `events`, `steps` and `ended_ms` give the length of the run at
+    the timeout.
+    """
 
     first_event: int
     events: int
@@ -53,11 +60,11 @@ class Request:
     kind: str
     node: str
     step: int
-    """The index of the step in which the node got it."""
+    """The index of the step in which the node received the request."""
     member: str = ""
     answer: str = ""
     is_open: bool = True
-    """Whether the client still waits. It does not after an answer, or after a crash of the node."""
+    """Whether the client is still waiting. It stops waiting when it gets an answer, or when the node crashes."""
 
 
 class LogRun(Engine):
@@ -67,7 +74,7 @@ class LogRun(Engine):
         log: The list that the nodes agree on so far.
         lists: The list of each node's state machine.
         requests: All requests, by their names.
-        leader: The node that was first to report the latest entry. The harness takes it for the leader.
+        leader: The node that was first to report the latest entry. The harness assumes that it leads.
         has_overtime: Whether a lack of progress after the last move gets `OVERTIME`. An earlier one always does.
         wait_steps: After how many steps the last wait for progress ends, even before the patience is over.
         stall: The wait for progress that is in its overtime, or has failed.
@@ -84,13 +91,13 @@ class LogRun(Engine):
         self.stall: Stall | None = None
         self._founders = node_names(scenario.nodes)
         self._running: set[str] = set()
-        self._crashed: set[str] = set()  # for good
+        self._crashed: set[str] = set()  # the nodes that have crashed and will not restart
         self._peers: dict[str, tuple[str, ...]] = {}  # the `node_ids` of each node
         self._names = Counter[str]()  # how many requests have each first letter
         self._changes: list[Request] = []
         self._situations: set[str] = set()
         self._inputs = 0
-        self._has_heard_packet: set[str] = set()  # since their last start
+        self._has_heard_packet: set[str] = set()  # the nodes that have received a packet since they last started
         self._connections = Connections(self, self._network, self._at, self._tell_of_peer)
 
     def running(self) -> list[str]:
@@ -102,21 +109,24 @@ class LogRun(Engine):
         return name in self._running
 
     def members(self) -> list[str]:
-        """Return the nodes that are sure to be members, and have not crashed for good."""
+        """Return the nodes that are certainly members of the cluster, except those that have crashed for good."""
         doubtful = self._removed("") | self._crashed
         return [name for name in self._configuration() if name not in doubtful]
 
     def possible_members(self) -> list[str]:
-        """Return the nodes that may be members, and run or will restart."""
+        """Return the nodes that may be members of the cluster, and that are running or will restart."""
         outsiders = self._outsiders()
         return [name for name in self.nodes if name in self._running | self._restarting and name not in outsiders]
 
     def extent(self) -> Extent:
-        """Return how far the run has gone."""
+        """Return the limits that the run has reached, including situations such as the transfer of a snapshot."""
         return attrs.evolve(super().extent(), situations=frozenset(self._situations))
 
     def exercised(self) -> Iterator[str]:
-        """Yield the rules that this run has put to use."""
+        """Yield the names of the rules that this run has really tested.
+
+        Durability, for example, needs two acknowledged entries.
+        """
         answers = [(each.kind, each.answer) for each in self.requests.values()]
         if sum(map(bool, self.lists.values())) > 1:
             yield from ("Agreement", "Validity", "AtMostOnce")
@@ -147,7 +157,11 @@ class LogRun(Engine):
         return self._names["e"]
 
     def _record(self, node: str, kind: str, does: str, *, ahead: int = 0, **fields: object) -> None:
-        """Add an event. One that precedes the input of its step is one step `ahead`."""
+        """Add an event to the trace, and check it against the safety rules.
+
+        Pass ``ahead=1`` for an event that is recorded just before the input of its step, so that it gets that step's
+        number.
+        """
         self.events.append(event(node, kind, does, self._inputs + ahead, self.now_ms, **fields))
         if len(self.events) > protocol.RUN_EVENTS_MAX and kind in ("apply", "snapshot"):
             limit = f"a run may have {protocol.RUN_EVENTS_MAX:,} events"
@@ -161,7 +175,10 @@ class LogRun(Engine):
     # -- Moves ----------------------------------------------------------------------------------
 
     def make(self, move: Move) -> None:
-        """Make a move. After shrinking it may list a node that never starts, which would only confuse a reader."""
+        """Make a move, after removing from a `Commit` any nodes that have not started.
+
+        Shrinking can leave such nodes in a move, and they would only confuse a reader of the report.
+        """
         if isinstance(move, moves.Commit) and (known := tuple(name for name in move.nodes if name in self.nodes)):
             move = replace(move, nodes=known)
         super().make(move)
@@ -224,7 +241,11 @@ class LogRun(Engine):
     # -- Clients --------------------------------------------------------------------------------
 
     def _ask(self, node: str, kind: str, member: str = "") -> Request:
-        """Give a node a new request. Entries are e1, e2 and so on, reads r1, and changes of membership m1."""
+        """Send a new request of the given kind to ``node``, and return its record.
+
+        Proposals are named e1, e2 and so on, reads r1, and changes of membership m1. ``member`` is the node to add or
+        remove.
+        """
         letter = {"propose": "e", "read": "r"}.get(kind, "m")
         self._names[letter] += 1
         name = f"{letter}{self._names[letter]}"
@@ -244,7 +265,11 @@ class LogRun(Engine):
     def _retry(
         self, kind: str, nodes: Sequence[str], end_ms: int, is_done: Callable[[Request], bool] = lambda first: True
     ) -> Request | None:
-        """Make new requests until one has succeeded and `is_done` with it, or the time is up. Return that request."""
+        """Keep sending new requests of one kind until one succeeds, or until the time ``end_ms``.
+
+        Return the first request that has succeeded, or None. The requests go to ``nodes`` in turn, or to all members if
+        ``nodes`` is empty. After a success, the retries continue until ``is_done`` returns True for that request.
+        """
         asked: list[Request] = []
         turn = refusals = 0
         next_ms = self.now_ms
@@ -269,7 +294,10 @@ class LogRun(Engine):
                 pass
 
     def _settle(self) -> None:
-        """Wait for the end of the faults. Then a proposal must reach all members, and a read must be answered."""
+        """Wait until all faults have ended, and then check that the log makes progress.
+
+        Progress means that a new proposal reaches all members, and that a read is answered.
+        """
         self._resume()
         while not self.has_failed and (self._restarting or self.now_ms < self.calm_ms()):
             self._next(self.calm_ms())
@@ -289,7 +317,7 @@ class LogRun(Engine):
         self._stop_outsiders()
 
     def _demand_progress(self) -> None:
-        """Fail the run unless the cluster recovers within the patience, or within the overtime."""
+        """Fail the run unless the cluster serves clients again within `patience_ms` and the extra `OVERTIME`."""
         first_event, self.waited_from_ms = len(self.events), self.now_ms
         self._last_step = math.inf if self._moves_left else len(self.steps) + self.wait_steps
         debt = self._debt(self.settings.patience_ms)
@@ -321,7 +349,11 @@ class LogRun(Engine):
         )
 
     def _debt(self, ms: int) -> str:
-        """Let the clients try for so long, and return what the cluster has not done for them."""
+        """Test whether the cluster works, and return a description of what it failed to do, or an empty string.
+
+        Clients try for ``ms`` milliseconds to get a new entry acknowledged and applied by all members. If the program
+        supports reads, the clients then try for as long again to get a read answered.
+        """
 
         def lagging(proposal: Request) -> list[str]:
             return [name for name in self.members() if proposal.name not in self.lists[name]]
@@ -349,11 +381,14 @@ class LogRun(Engine):
         return [name for name in (*self._founders, *added) if name not in removed]
 
     def _removed(self, *answers: str) -> set[str]:
-        """Return the nodes whose removal has one of these answers."""
+        """Return the nodes for which a request for removal got one of the given answers.
+
+        An empty answer means none yet.
+        """
         return {each.member for each in self._changes if each.kind == "remove_node" and each.answer in answers}
 
     def _outsiders(self) -> list[str]:
-        """Return the running nodes that are sure to be no members."""
+        """Return the running nodes that are certainly not members, because they were removed or refused as members."""
         unwanted = {each.member for each in self._changes if each.kind == "add_node" and each.answer == "refused"}
         return [name for name in self.running() if name in unwanted | self._removed("ok")]
 
@@ -362,7 +397,11 @@ class LogRun(Engine):
             self._stop(name)
 
     def _is_progress_due(self) -> bool:
-        """Whether a majority runs, whichever configuration a node may be in, and no stranger can disturb it."""
+        """Return whether the harness may demand progress from the cluster.
+
+        A majority must be running in every configuration that any node may be in. Also, no node may be running that
+        could have been removed without the harness's knowledge, since such a node can disturb the others.
+        """
         if "Progress" in self.settings.without:
             return False
         is_copied = bool(self._changes) and any(each["log"] == "duplicate" for each in self.events)

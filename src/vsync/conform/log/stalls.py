@@ -13,7 +13,10 @@ _ONLY_APPLIED = "applied, but not acknowledged"
 
 
 def stall_of_log(run: LogRun) -> Iterator[str]:
-    """Yield the lines of the report. They go by the events and steps, from which the overtime has been removed."""
+    """Yield the lines of the report on a log that has made no progress.
+
+    The caller must first remove the events and steps of the extra wait after the timeout (the overtime) from the run.
+    """
     assert run.stall is not None
     members = run.members()
     activities = {node: Activity(run, node) for node in members}
@@ -45,7 +48,7 @@ def stall_of_log(run: LogRun) -> Iterator[str]:
 
 
 def _fates(run: LogRun, kind: str) -> dict[str, dict[str, list[str]]]:
-    """Return the clients' requests of one kind, by the node that got them and by what became of them."""
+    """Return the requests of one kind that were made while the log was stuck, grouped by node and by outcome."""
     assert run.stall is not None
     events = run.events[run.stall.first_event :]
     answers = {each["id"]: each for each in events if each["log"] in ("ok", "refused")}
@@ -96,7 +99,10 @@ def _applied(events: Sequence[Event], node: str) -> str:
 
 
 def _causes(run: LogRun, activities: Mapping[str, Activity], fates: set[str], *, has_reads: bool) -> str:
-    """Return the usual causes of what the run shows. Those that its evidence points to most clearly come first."""
+    """Return a paragraph that suggests why the log made no progress.
+
+    The symptoms are tested in order, beginning with the most specific, and the first that matches selects the text.
+    """
     is_acknowledged = _ACKNOWLEDGED in fates
     without_timer = [node for node, activity in activities.items() if not activity.timers]
     if has_reads:

@@ -1,4 +1,4 @@
-"""Tells a run of a log to people: each move, and below it what the clients have seen until the next."""
+"""Describes a run of a log to the user: each move, followed by what the clients saw before the next move."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _ENDS_SHOWN = 6
 
 
 def timeline(made: Sequence[Made], events: Sequence[Event]) -> Iterator[str]:
-    """Yield the lines, each with its time."""
+    """Yield a readable timeline of a log's run, in which each move is followed by the events up to the next move."""
     ends = [each.first_event for each in made[1:]] + [len(events)]
     effective = _effective_requests(events)
     yield from _lines(events[: made[0].first_event] if made else events)
@@ -42,7 +42,7 @@ def timeline(made: Sequence[Made], events: Sequence[Event]) -> Iterator[str]:
 
 
 def _settling(settle: Made, following: Sequence[Event]) -> Iterator[str]:
-    """Yield the two parts of a `Settle`: the wait for the end of the faults, and the check of progress."""
+    """Yield the timeline of a `Settle` move: first the wait for the faults to end, and then the check of progress."""
     calm_ms = next((at_ms for at_ms, _ in settle.reactions), None)  # None if the run has failed before
     if calm_ms != settle.at_ms:
         yield f"{settle.at_ms:>5} ms  time passes until the faults have ended"
@@ -80,7 +80,11 @@ def _words(move: moves.Move, following: Sequence[Event]) -> str:
 
 
 def _lines(events: Sequence[Event]) -> Iterator[str]:
-    """Yield a line for each event, but only one for the applies of a step, and for nodes that do the same."""
+    """Yield the lines of the timeline for some events.
+
+    Each event normally gets one line. The entries that a node applies in one step share a line, and so do nodes that do
+    the same thing at the same time.
+    """
     told: list[tuple[int, str, str]] = []
     for (node, _, is_apply), group in groupby(events, lambda e: (e["process"], e["step"], e["log"] == "apply")):
         same = [*group]
@@ -96,7 +100,11 @@ def _lines(events: Sequence[Event]) -> Iterator[str]:
 
 
 def _without_repeats(told: Sequence[tuple[int, str, str]]) -> Iterator[tuple[int, str, str]]:
-    """Tell what a node does again and again, as in a livelock, only at its last time, where a long run is not cut."""
+    """Merge consecutive identical lines of one node, as in a livelock, into a single line with a count.
+
+    Each item is a time, a node and a description. The merged line takes the position of the last repetition, because
+    the end of a long timeline is always shown.
+    """
     streaks: dict[tuple[str, int], tuple[str, list[int]]] = {}  # by node and number, the latest last
     numbers: dict[str, int] = {}
     for number, (at_ms, node, label) in enumerate(told):

@@ -1,6 +1,6 @@
-"""What a run is at every level: moves, inputs, steps, timers, stable storage and crashes.
+"""The part of a run that is the same at every level: moves, inputs, steps, timers, stable storage and crashes.
 
-Inputs wait in one queue, by their virtual time, and only one node takes a step at a time. So a scenario and a
+Inputs wait in one queue, ordered by their virtual time, and only one node takes a step at a time. So a scenario and a
 deterministic program always give the same run.
 """
 
@@ -39,18 +39,18 @@ TOO_BUSY: Final = (
 
 
 class Engine(ABC):
-    """A run in virtual time. Call `play` once. A subclass plays the users of the nodes.
+    """Plays one scenario in virtual time. Call `play` once. A subclass acts as the application or the clients.
 
     Attributes:
         steps: The steps of the nodes so far.
         events: What the users have seen so far, as lines of a trace.
         actions: The steps of the program's own specification, in the order in which they took effect.
         made: The moves that took effect.
-        skipped: The others, and those that waited for a step or a packet which never came.
+        skipped: The moves that did not apply, or that waited for a step or a packet which never came.
         paused: The step that an `Until` has stopped at, as long as its outputs have not taken effect.
         features: What the program has declared.
         stuck: What the nodes failed to do, if they had to make progress.
-        was_progress_due: Whether they had to, at the end.
+        was_progress_due: Whether the nodes had to make progress at the end of the run.
         waited_from_ms: When the harness last began to wait for progress.
         before_step: Called whenever time is to pass. It may raise an exception to abandon the run.
         has_failed: Whether the run is known to fail, so that it ends.
@@ -96,7 +96,11 @@ class Engine(ABC):
         self._depth: dict[str, int] = {}  # the longest chain of packets that has reached each node
 
     def play(self, continue_run: Callable[[Self], object] = lambda run: None) -> None:
-        """Make the moves, let `continue_run` make more, and let the nodes settle. Raises BadNode."""
+        """Play the whole run: make the scenario's moves, and then wait for the nodes to finish their work.
+
+        ``continue_run`` is called after the scenario's moves, and may make more. Raises BadNode if a node breaks the
+        protocol.
+        """
         self._begin()
         for move in self.scenario.moves:
             self._moves_left -= 1
@@ -111,7 +115,7 @@ class Engine(ABC):
 
     @abstractmethod
     def running(self) -> list[str]:
-        """Return the nodes that run."""
+        """Return the names of the nodes that are running."""
 
     @abstractmethod
     def is_running(self, name: str) -> bool:
@@ -119,7 +123,7 @@ class Engine(ABC):
 
     @abstractmethod
     def _begin(self) -> None:
-        """Start the first nodes."""
+        """Start the initial nodes of the run, and send each its `init`."""
 
     @abstractmethod
     def _finish(self) -> None:
@@ -127,23 +131,29 @@ class Engine(ABC):
 
     @abstractmethod
     def _applies(self, move: Move) -> bool:
-        """Whether a move can be made now."""
+        """Return whether a move is possible in the current state of the run. Otherwise the move is skipped."""
 
     @abstractmethod
     def _settle(self) -> None:
-        """Let time pass until the faults have ended and the nodes owe nothing, or their time is up."""
+        """Let time pass until all faults have ended and the nodes have finished their work, or until they time out."""
 
     @abstractmethod
     def _told(self, name: str, output: Output) -> None:
-        """Take an output that is meant for the users. Raises Misbehaviour if the level does not allow it."""
+        """Handle a node's output for the application or the clients, such as a delivery.
+
+        Raises Misbehaviour if the level does not allow the output.
+        """
 
     @abstractmethod
     def _may_crash(self, crash: moves.Crash | moves.Restart) -> bool:
-        """Whether a crash can happen now."""
+        """Return whether the level and the settings allow this crash in the current state of the run."""
 
     @abstractmethod
     def _stopped(self, name: str, crash: moves.Crash | moves.Restart | None) -> None:
-        """Note that a node has crashed, or was stopped because it is no member."""
+        """Record that a node has stopped.
+
+        ``crash`` is None if the harness stopped the node because it is not a member.
+        """
 
     @abstractmethod
     def _restarted(self, name: str) -> None:
@@ -151,11 +161,14 @@ class Engine(ABC):
 
     @abstractmethod
     def _is_noticed(self, fault: Move) -> bool:
-        """Whether the nodes are told of a fault, which then has an effect even if it meets no packet."""
+        """Return whether the harness notifies the nodes of this network fault.
+
+        Such a fault has an effect even if it affects no packet.
+        """
 
     @abstractmethod
     def _message_count(self) -> int:
-        """How many multicasts or proposals there have been."""
+        """Return how many multicasts or proposals the run has requested so far."""
 
     # -- Moves ----------------------------------------------------------------------------------
 
@@ -178,7 +191,11 @@ class Engine(ABC):
             self.skipped.append(move)
 
     def watch(self, move: moves.Wait | moves.Settle, is_awaited: Callable[[Step], bool]) -> bool:
-        """Make a move, but pause at the first awaited step, and return whether one came. If so, it was an `Until`."""
+        """Let time pass with ``move``, but pause at the first step for which ``is_awaited`` returns True.
+
+        Return whether the run has paused. If so, the move is recorded as an `Until`, which finds the same step in a
+        replay.
+        """
         self._resume()
         self._watched, began_ms = [], self.now_ms
 
@@ -194,12 +211,18 @@ class Engine(ABC):
         return self.paused is not None
 
     def way_here(self) -> Scenario:
-        """During `watch`, return the scenario that leads to the latest step, and pauses at it."""
+        """Return a scenario that replays this run up to the latest step, and pauses there.
+
+        Call this only during `watch`.
+        """
         return replace(self.scenario, moves=(*(made.move for made in self.made[:-1]), self._until(self.steps[-1])))
 
     def _until(self, step: Step) -> moves.Until:
-        """Return the move that finds a step. Its limit is generous, so that it outlasts the removal of other moves."""
-        # The packets of a log carry entries, whose encoding would pass for words.
+        """Return an `Until` move that pauses a replay at ``step``.
+
+        The move's time limit is generous, so that it still finds the step after shrinking has removed other moves.
+        """
+        # For a log, use only the packet's name. Its encoded entries would be mistaken for the words of a kind.
         kinds = [
             each.name if self.settings.level == LOG else each.kind for each in step.outputs if type(each) is Packet
         ]
@@ -215,7 +238,7 @@ class Engine(ABC):
         return self._allowed[kind]
 
     def extent(self) -> Extent:
-        """Return how far the run has gone."""
+        """Return the limits that the run has reached, such as its longest fault and its number of messages."""
         effective = (*self._network.effective(), *self._failures)
         faults = {FAULT_OF[type(move)] for move in effective}
         faults |= {FAULT_OF[moves.Redeliver] for made in self.made if isinstance(made.move, moves.Redeliver)}
@@ -271,7 +294,7 @@ class Engine(ABC):
     # -- Old packets ----------------------------------------------------------------------------
 
     def past_packets(self, source: str, dest: str) -> list[Sent]:
-        """Return the packets of a link that a `Redeliver` can mean, the latest first."""
+        """Return the earlier packets from ``source`` to ``dest`` that a `Redeliver` move can repeat, latest first."""
         past = []
         for sent in reversed(self._sent[source, dest]) if source != dest else ():
             step = self.steps[sent.step]
@@ -292,7 +315,7 @@ class Engine(ABC):
         return sent if sent and self.is_running(sent.packet.dest) else None
 
     def _redeliver(self, move: moves.Redeliver) -> tuple[str, str]:
-        """Let an old packet arrive next, and return its sender and its receiver."""
+        """Schedule a copy of an earlier packet to arrive now, and return the packet's sender and receiver."""
         sent = self._original(move)
         assert sent is not None
         self.steps[sent.step].arrivals[sent.place] += (self.now_ms,)
@@ -337,7 +360,11 @@ class Engine(ABC):
         heapq.heappush(self._queue, (at_ms, next(self._numbers), action))
 
     def _next(self, end_ms: int) -> bool:
-        """Carry out what is next, and return True; or let the time pass to `end_ms`, if nothing is due by then."""
+        """Carry out the next scheduled action, such as the arrival of a packet, and return True.
+
+        If nothing is due by ``end_ms``, advance the clock to ``end_ms`` and return False. A run that has failed also
+        returns False.
+        """
         if self.has_failed:
             return False
         self.before_step()
@@ -384,7 +411,10 @@ class Engine(ABC):
         self._took(step)
 
     def _as_sent(self, name: str, init: bytes) -> bytes:
-        """Return an `init` with whatever must not be recorded, because it differs from test to test."""
+        """Return the `init` line that is actually sent to a node, given the line that is recorded.
+
+        A subclass can add values that must not be recorded because they differ between tests, such as a temporary path.
+        """
         return init
 
     def _exchange(self, name: str, line: bytes, is_init: bool) -> list[Output]:
@@ -399,7 +429,10 @@ class Engine(ABC):
             self._resume()
 
     def _resume(self) -> None:
-        """Let the outputs of the latest step take effect, if they have not yet."""
+        """Continue a paused run, by letting the outputs of the paused step take effect.
+
+        Do nothing if it is not paused.
+        """
         step, self.paused = self.paused, None
         if step is None:
             return

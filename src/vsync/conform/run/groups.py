@@ -19,7 +19,10 @@ from vsync.conform.run.engine import Engine
 
 LINGER_MS: Final = 250
 LINGER_STEPS: Final = 40
-"""A run continues so long after the group has done everything, to see whether it then does too much."""
+"""After the group has finished its work, a run continues for up to `LINGER_MS` or this many steps.
+
+This catches a program that then does too much, such as delivering a message again.
+"""
 BLOCKED_MS: Final = 500
 """How long a run continues after its faults if the group need not make progress."""
 
@@ -38,7 +41,8 @@ class Run(Engine):
         self.events = self.application.events
         self.steps_without_breach = 0
         self._members = self.application.members
-        self._suspicions: dict[tuple[str, str], int] = {}  # by node and suspect: until when
+        # For each node and suspect, the time at which the suspicion ends.
+        self._suspicions: dict[tuple[str, str], int] = {}
         self._detected: list[str] = []
 
     def running(self) -> list[str]:
@@ -50,11 +54,15 @@ class Run(Engine):
         return self._members[name].is_running
 
     def active(self) -> list[str]:
-        """Return the nodes that take requests."""
+        """Return the nodes that can be given requests: the running members that have not been asked to leave."""
         return [member.name for member in self.application.in_group() if not member.is_leaving]
 
     def play(self, continue_run: Callable[[Self], object] = lambda run: None) -> None:
-        """Make the moves, let `continue_run` make more, and let the group settle. Raises BadNode."""
+        """Play the whole run: make the scenario's moves, and then wait for the group to finish its work.
+
+        ``continue_run`` is called after the scenario's moves, and may make more. Raises BadNode if a node breaks the
+        protocol.
+        """
         try:
             super().play(continue_run)
         finally:  # the events before a node has broken the protocol are checked, too
@@ -79,7 +87,10 @@ class Run(Engine):
             self.application.stop(name, is_crash=False)
 
     def _leave_out(self, messages: set[str]) -> None:
-        """Remove the multicasts of these messages from the events. The checker would take them for causes."""
+        """Remove the events of the given messages, which were lost in a restart, from the run.
+
+        Otherwise the checker would treat their multicasts as causes of later messages.
+        """
         events = self.application.events
         gone = [n for n, event in enumerate(events) if event.get("message") in messages] if messages else []
         for step in self.steps if gone else ():
@@ -127,7 +138,11 @@ class Run(Engine):
         return keeps_majority and crash.node in self.application.running() and self._is_within_limit(crash.node)
 
     def _may_fail(self, name: str) -> bool:
-        """Whether a node may crash or be excluded: some member of the latest given view must remain."""
+        """Return whether the harness may crash or exclude the node ``name`` now.
+
+        Another node must remain running. At the level `views`, that node must be a member of the latest view that the
+        harness has given.
+        """
         running = self.application.running()
         others = {*running} & {*self.application.given[-1].members} if self.settings.level == "views" else {*running}
         is_spare = name in running and not self._members[name].is_leaving and bool(others - {name})
@@ -175,7 +190,7 @@ class Run(Engine):
             self._notify(name, "suspect", node=gone)
 
     def _settle(self) -> None:
-        """Let time pass until the faults have ended and the group owes nothing, or its time is up."""
+        """Let time pass until all faults have ended and the group has finished its work, or until it times out."""
         self._resume()
         application, began_ms, seen = self.application, self.now_ms, (-1, -1)
         while self.paused is None:

@@ -1,4 +1,4 @@
-"""Runs by the real clock."""
+"""Plays a run by the wall clock instead of in virtual time, for programs that have timers of their own."""
 
 from __future__ import annotations
 
@@ -19,20 +19,24 @@ _START_POLL_MS: Final = 20
 
 
 class RealTime(Engine):
-    """A run of a program with timers of its own. The clock is the real one, and nodes may write at any time.
+    """A run by the wall clock, for a program with timers of its own. The nodes may write at any time.
 
-    Once the first nodes are ready, the harness never blocks on one. A JVM that joins takes seconds to start, and the
-    others would time out if their packets waited for it. Its start counts as a fault, so the patience begins after it.
+    Once the initial nodes are ready, the harness never blocks on a single node. A JVM that joins takes seconds to
+    start, and the other nodes would time out if their packets waited for it. The startup of a node counts as a fault,
+    so the timeout for progress begins only afterwards.
     """
 
     def __init__(self, nodes: Processes, settings: Settings, scenario: Scenario) -> None:
         super().__init__(nodes, settings, scenario)
         self._processes = nodes
         self._began: float | None = None
-        self._starting: dict[str, float] = {}  # by when each has to write init_ok
+        self._starting: dict[str, float] = {}  # for each starting node, its deadline for writing init_ok
 
     def make(self, move: Move) -> None:
-        """Make a move. If it starts a new node, let time pass until that is ready, so that the next moves meet it."""
+        """Make a move.
+
+        If the move starts a new node, wait until the node is ready, so that the next moves can affect it.
+        """
         self._began = self._began or time.monotonic()
         joiner = self.next_joiner()
         super().make(move)

@@ -22,7 +22,10 @@ MOMENTS: Final[dict[type, str]] = {
 
 
 class Step(Struct):
-    """An input of a node, with the outputs that took effect or would have, but for a crash."""
+    """One step of a node: an input, and the outputs that the node wrote in response.
+
+    If the node crashed in this step, the outputs include packets that the crash kept from being sent.
+    """
 
     at_ms: int
     node: str
@@ -42,22 +45,26 @@ class Step(Struct):
 
     @property
     def source_and_body(self) -> tuple[str, bytes]:
-        """Who has sent the input, and its body."""
+        """The sender of the step's input, and the JSON body of the input."""
         return self.line.split(b'"', 4)[3].decode(), self.line.partition(b'"body":')[2][:-2]
 
     @property
     def moments(self) -> set[str]:
-        """Which of `send`, `deliver`, `install` and `store` the step does."""
+        """The kinds of outputs that the step has, out of `send`, `deliver`, `install` and `store`."""
         return {MOMENTS[type(output)] for output in self.outputs if type(output) in MOMENTS}
 
     def has(self, kind: str) -> bool:
-        """Return whether this is a step that an `Until` waits for."""
+        """Return whether the step matches the ``kind`` of an `Until` move.
+
+        It matches if ``kind`` is one of its `moments`, or if the kind of one of its packets has all the words of
+        ``kind``.
+        """
         packets = (each for each in self.outputs if type(each) is Packet)
         return kind in self.moments or any({*kind.split()} <= {*each.kind.split()} for each in packets)
 
 
 class Sent(Struct):
-    """A packet that has left a node: the index of its step, and its place among the packets of that step."""
+    """A packet that a node has sent, with the index of its step and its position among the packets of that step."""
 
     packet: Packet
     step: int
@@ -65,16 +72,19 @@ class Sent(Struct):
 
 
 class Taken(Struct):
-    """An action that has taken effect, for a trace module: a node's own, or one that the harness adds."""
+    """A TLA+ action that has occurred in a run, recorded for trace validation.
+
+    A node or the harness has reported it.
+    """
 
     action: protocol.Action
     node: str | None
     step: int
-    """The index of the latest step of any node."""
+    """The index of the run's latest step at the time of the action. That step may be another node's."""
     events_before: int
 
     def as_line(self) -> dict[str, Any]:
-        """Return it as a line of a trace."""
+        """Return the action as a line of a trace."""
         action = self.action
         fields = {"process": self.node, "arguments": action.arguments, "variables": action.variables}
         return {"action": action.action} | {name: value for name, value in fields.items() if value}
@@ -98,6 +108,6 @@ class Made:
     reactions: list[tuple[int, str]] = attrs.field(factory=list)
     """What else the harness did before the next move, each with its time."""
     first_event: int = 0
-    """How many events there were before it."""
+    """How many events the run had before this move."""
     has_waited_in_vain: bool = False
-    """Whether it is an `Until` whose step has not come."""
+    """Whether the move is an `Until` whose step never came."""

@@ -23,7 +23,7 @@ from vsync.outputs import check_unnamed, nothing
 
 
 class Starter(NamedTuple):
-    """The file of a starter that its user edits, and the commands that build and run it in its folder."""
+    """Describes a template program: the file that the user edits, and the commands that build and run the program."""
 
     file: str
     build: tuple[str, ...]

@@ -1,4 +1,7 @@
-"""The actions of the search: a request, or a fault that is aimed at the step at which the run has paused."""
+"""The requests and faults from which the adversary builds the episodes of a group's run.
+
+A fault is aimed at the step at which the run has paused, if there is such a step.
+"""
 
 from __future__ import annotations
 
@@ -24,10 +27,13 @@ from vsync.conform.strategies.watching import SHORT_MS
 
 
 class Actions(Aiming):
-    """The part of an `Adversary` that makes requests and faults."""
+    """The base class of `Adversary` that makes individual requests and faults."""
 
     def _change(self, node: str = "") -> None:
-        """Give the group one reason to change its view or its leader, perhaps about this node."""
+        """Cause one change of the group's view or leader, by a crash, a suspicion, a partition, a restart or a join.
+
+        ``node`` is the node to be affected. By default one is chosen at random, with a bias for the leader.
+        """
         head, ms, reaches = self._head(), self._lasting_ms(), self._settings.reaches
         if not node and reaches("state") and self._odds(0.25):
             self._run.make(Join())
@@ -48,7 +54,7 @@ class Actions(Aiming):
     # -- Requests -------------------------------------------------------------------------------
 
     def _request(self) -> None:
-        """One or several members multicast at once."""
+        """Make one, two or three random members multicast at the same time."""
         for node in self._some(self._run.active(), self._pick((1, 1, 1, 2, 2, 3))):
             self._multicast(node, self._pick((1, 1, 1, 1, 1, 1, 2, 2, 3, 8)))
 
@@ -72,7 +78,10 @@ class Actions(Aiming):
     # -- Faults of the network ------------------------------------------------------------------
 
     def _narrow_quorum(self) -> None:
-        """A step reaches a bare majority, or one node less. Then its sender is silent, and the others take over."""
+        """Let a node's packets reach only a bare majority, or one node fewer, and then cut that node off.
+
+        The other nodes have to take over. The nodes that received the packets may also be restarted.
+        """
         sender, _ = self._target()
         others, ms = self._others(sender), self._lasting_ms(self._timeouts_ms[-1])
         is_short = self._odds(0.5 if len(self._nodes()) > 4 else 0.25)
@@ -95,7 +104,10 @@ class Actions(Aiming):
             self._run.make(Restart(witness, ms=self._pick(SHORT_MS)))
 
     def _provoke(self, sender: str) -> None:
-        """See to it that a fault has packets to act on."""
+        """Make ``sender`` or other members multicast, so that a fault which was just set up has packets to act on.
+
+        This does nothing if the run is paused at a step, because the fault then hits the packets of that step.
+        """
         if not self._run.paused:
             others = self._some(self._run.active(), self._pick((0, 0, 1, 1, 2)))
             for node in dict.fromkeys([sender] * (not others or self._odds(0.6)) + others):
@@ -104,7 +116,10 @@ class Actions(Aiming):
     # -- Failures of nodes ----------------------------------------------------------------------
 
     def _crash_amid_a_request(self) -> None:
-        """A node crashes in the step of a multicast, or a joiner in its first. No run pauses at those steps."""
+        """Crash a node in the middle of the step in which it starts a multicast, or in which it starts to join.
+
+        This needs a method of its own, because the search never pauses a run at those steps.
+        """
         run = self._run
         is_join = self._settings.reaches("state") and self._odds(0.2)
         node = run.next_joiner() if is_join else self._pick(run.active() or [self._head()])
@@ -124,7 +139,11 @@ class Actions(Aiming):
             self._multicast(node)
 
     def _has_spare(self, node: str = "") -> bool:
-        """Whether a majority would remain after another crash, or need not; and progress be due without `node`."""
+        """Return whether the group can afford one more crash without losing its majority.
+
+        If ``node`` is given, the harness must also still be able to demand progress after that node's crash. The answer
+        is always True at levels that need no majority, and in the few episodes that are allowed to lose it.
+        """
         members = self._run.application.in_group()
         if not (self._keeps_majority and self._settings.reaches("membership") and members):
             return True

@@ -27,7 +27,7 @@ T = TypeVar("T")
 
 
 class Aiming(Faults):
-    """The part of an `Adversary` that lets time pass and makes choices."""
+    """The base class of `Adversary` that lets time pass, and chooses the step, node and duration of each fault."""
 
     _run: Run
 
@@ -44,7 +44,11 @@ class Aiming(Faults):
     # -- Watching the program -------------------------------------------------------------------
 
     def _watch(self, move: Wait | Settle, eagerness: float) -> bool:
-        """Let time pass, and perhaps stop at a step whose signature is new since then. Return whether it did."""
+        """Let time pass with ``move``, and possibly pause at a random step, so that a fault can hit that step.
+
+        Return whether the run has paused. A higher ``eagerness`` makes a pause more likely, and 0 means never. The
+        first step of each kind is much more likely to be chosen than its repetitions.
+        """
         run, knowledge, seen = self._run, self._knowledge, Counter[Signature]()
         news_ms = run.now_ms
 
@@ -69,9 +73,13 @@ class Aiming(Faults):
         return run.watch(move, is_target)
 
     def _await_round(self, move: Wait | Settle, number: int, among: Sequence[str] = ()) -> Step | None:
-        """Let time pass up to a round of an agreement, from 1, or up to its decision if that comes first.
+        """Let time pass until a given round of an agreement protocol begins, and pause there. Return the step, or None.
 
-        A round begins with a new kind of step that sends to several nodes, and stores something if the program can.
+        ``number`` counts the rounds from 1. The run pauses earlier if a node decides, by installing a view or
+        delivering a message. If ``among`` is not empty, only the steps of those nodes count.
+
+        A round is recognized as a new kind of step that sends to several nodes. If the program supports restarts, the
+        step must also store something.
         """
         seen = set()
         needed = {TO_SEVERAL, "store"} if "restart" in self._features else {TO_SEVERAL}
@@ -91,7 +99,7 @@ class Aiming(Faults):
             self._watch(Wait(min(ms, MS_MAX)), eagerness=0)
 
     def _follow(self, step: Step, signature: Signature) -> None:
-        """Note the behaviour of a step, and whether its node acts as a leader."""
+        """Record the kind of a step for later runs, and remember the step's node if it acts like a leader."""
         super()._follow(step, signature)
         if TO_SEVERAL in signature[1] and not is_request(signature):
             self._leader = step.node
@@ -105,12 +113,20 @@ class Aiming(Faults):
         return self._run.application.running()
 
     def _head(self) -> str:
-        """Return the node that probably leads: the oldest if there are views, or else the last that acted so."""
+        """Return the node that is probably the leader.
+
+        At levels with views, this is the oldest running node. At other levels, it is the node that last acted like a
+        leader.
+        """
         nodes = self._nodes() or [*self._run.nodes]
         return self._leader if self._leader in nodes and not self._settings.reaches("views") else nodes[0]
 
     def _node(self) -> str:
-        """Choose a node: that of the step, one that earlier faults were about, or any, with a bias for a leader."""
+        """Choose a random node for the next fault or request.
+
+        The node of the paused step is preferred, and then the nodes that recent faults involved. Otherwise any node may
+        be chosen, with a bias for the leader.
+        """
         nodes, step = self._nodes() or [*self._run.nodes], self._run.paused
         if step and self._odds(0.6):
             return step.node
@@ -120,7 +136,10 @@ class Aiming(Faults):
         )
 
     def _target(self) -> tuple[str, list[str]]:
-        """Choose a sender, mostly that of the step, and return it with those to whom it sends."""
+        """Choose a sender whose packets the next fault will hit, and return that sender and the possible receivers.
+
+        If the run is paused at a step that sends packets, these are usually the step's node and its destinations.
+        """
         step = self._run.paused
         if step and self._odds(0.85) and (dests := self._dests(step)):
             return step.node, dests
@@ -128,18 +147,29 @@ class Aiming(Faults):
         return sender, self._others(sender) or [ANY]
 
     def _witnesses(self, dests: list[str]) -> list[str]:
-        """Choose whom a step reaches: nobody, one, or all but one. Mostly not the oldest, which may take over."""
+        """Choose which of the nodes in ``dests`` still receive a step's packets: none, one, or all but one.
+
+        The oldest node is usually left out, because it may take over as leader.
+        """
         count = min(self._pick((0, 1, 1, 1, 1, len(dests))), max(len(dests) - 1, 0))
         return sorted(self._some(dests[1:] if self._odds(0.6) else dests, count))
 
     def _lasting_ms(self, timeout_ms: int = 0) -> int:
-        """Choose a time that outlasts one of the program's timeouts."""
+        """Return a random duration for a fault that is long enough for a timeout of the program to expire.
+
+        ``timeout_ms`` is that timeout. By default, one of the program's timeouts is chosen at random. The duration
+        never exceeds the test's `patience_ms`.
+        """
         longest_ms = min(self._settings.patience_ms, MS_MAX)
         slowest = [] if self._settings.reaches("views") else self._timeouts_ms[-1:] * 2  # it may detect failures
         timeout_ms = timeout_ms or self._pick([*self._timeouts_ms, *slowest])
         return min(int(timeout_ms * self._pick((1.5, 2, 3))), longest_ms)
 
     def _in_turn(self, question: str, options: Sequence[T]) -> T:
-        """Choose each option in turn, across runs and seeds. Chance would leave out some of a rare question."""
+        """Return the next of ``options`` in round-robin order, which continues across runs and seeds.
+
+        ``question`` names the choice, and each name has its own position. For a choice that is seldom made, drawing at
+        random would leave some options untried.
+        """
         self.observed.questions.append(question)
         return options[(self._knowledge.turn(question) + self.observed.questions.count(question)) % len(options)]

@@ -10,7 +10,10 @@ T = TypeVar("T")
 
 
 class Choices:
-    """Draws from a generator that a block of Hypothesis's draw has seeded."""
+    """Helper methods for an adversary's random choices.
+
+    Their generator is seeded with bytes that Hypothesis has drawn.
+    """
 
     _chance: Random
 

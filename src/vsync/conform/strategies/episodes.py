@@ -38,15 +38,18 @@ BLOCK_BYTES: Final = 8
 EPISODES: Final = (3, 6)
 BURSTS: Final = (300, 70, 140, 40)
 GROWN_SHARE: Final = 0.2
-"""How many runs begin with more than three nodes whatever their episode, or with joins if the level has those."""
+"""The share of runs that get at least four nodes whatever their first episode.
+
+At the level `state`, some of them join.
+"""
 LAST_ROUND: Final = 9
-"""Later than any decision."""
+"""A round number that no agreement reaches, so that waiting for this round means waiting for the decision."""
 
 Episode = Callable[[], None]
 
 
 class Adversary(Sustained):
-    """Makes the moves of one run.
+    """Chooses the requests and faults of one random run of a group, while it watches the program.
 
     Attributes:
         beginning: The scenario to play first. Then call `continue_run`.
@@ -66,14 +69,20 @@ class Adversary(Sustained):
             self._vary_the_beginning()
 
     def _vary_the_beginning(self) -> None:
-        """Some bugs need a second node that misses a message, or a member that has not been there from the start."""
+        """Sometimes enlarge the group to four or five nodes, and let some of them join later if the level has joins.
+
+        Some bugs need a second node that misses a message, or a member that has not been there from the start.
+        """
         if self._first != self._replace_all and self._odds(GROWN_SHARE):
             size = max(self.beginning.nodes, self._pick((4, 4, 5)))
             self.joins = self._pick((1, 2, size - 3)) if self._settings.reaches("state") else 0
             self.beginning = self._new_beginning(size - self.joins)
 
     def continue_run(self, run: Run) -> None:
-        """Play the episodes, and end with a multicast of each member, which shows damage that is still hidden."""
+        """Make the run's episodes of requests and faults.
+
+        The run ends with a multicast from each member, which reveals damage that is still hidden.
+        """
         self._run = run
         for _ in range(self.joins):
             self._request()  # so that there is a state, and counters differ between old and new members
@@ -103,7 +112,10 @@ class Adversary(Sustained):
                 run.make(Settle())
 
     def _choose_episode(self, nodes: int = 0) -> tuple[Episode, tuple[int, ...]]:
-        """Choose a kind of episode, perhaps for so many nodes, and return it with the sizes of group that suit it."""
+        """Choose a random kind of episode, and return its method with the group sizes that suit it.
+
+        If ``nodes`` is not 0, only kinds that suit a group of that size are considered.
+        """
         reaches, faults = self._settings.reaches, {*self._faults}
         fails, blocks = bool(faults & {"crash", "suspicion"}), bool(faults & {"delay", "loss"})
         elects = "suspicion" in faults and reaches("membership") if reaches("views") else fails
@@ -136,7 +148,10 @@ class Adversary(Sustained):
     # -- Episodes -------------------------------------------------------------------------------
 
     def _rotate_leaders(self) -> None:
-        """One bare majority after another tries to agree. Each leader is stopped in a round, and then left out."""
+        """Play an episode in which several leaders in a row try to reach agreement, each with a bare majority.
+
+        Every leader but the last is interrupted in some round, and is then usually left out of the next majority.
+        """
         run, has_views = self._run, self._settings.reaches("views")
         ms = min(self._timeouts_ms[-1] * (2 if has_views else 3), self._settings.patience_ms, MS_MAX)
         if has_views and self._odds(0.25):
@@ -168,7 +183,11 @@ class Adversary(Sustained):
             self._wait(end_ms - run.now_ms)
 
     def _leave_out_a_minority(self, ms: int, *, is_heard: bool) -> list[str]:
-        """Separate mostly those who know of the last attempt, or let only the next leader suspect them."""
+        """Separate a minority from the group for ``ms`` milliseconds, and return the nodes of the remaining majority.
+
+        The minority mostly consists of the nodes that know of the previous leader's attempt. With ``is_heard``, its
+        packets still arrive, and it is only suspected by the next leader.
+        """
         nodes = self._nodes()
         informed = [name for name in self._focus if name in nodes and self._odds(0.95)]
         minority = [*informed, *self._some(self._others(*informed), len(nodes))][: (len(nodes) - 1) // 2]
@@ -183,9 +202,12 @@ class Adversary(Sustained):
         return majority
 
     def _stop_a_round(self, step: Step, majority: list[str], left_ms: int, turn_ms: int, *, is_first: bool) -> None:
-        """Nobody learns of a decision. Another step reaches only some, or a reply to it is late.
+        """Interrupt the leader that takes the paused ``step``, so that its round of agreement does not complete.
 
-        What is held back arrives early in the next leader's turn, or in the turn after that.
+        If the step is a decision, no other node learns of it. Otherwise the step's packets reach only some nodes, or a
+        reply is delayed. Delayed packets arrive early in the next leader's attempt, or in the attempt after that.
+
+        ``left_ms`` is the time that remains of this leader's attempt, and ``turn_ms`` is the length of a whole attempt.
         """
         run, leader, others = self._run, step.node, [name for name in majority if name != step.node]
         ms = self._ms(left_ms + self._pick((0, turn_ms, turn_ms)) + self._pick((0, 1, 2, 3, 4)))
@@ -210,7 +232,10 @@ class Adversary(Sustained):
                 run.make(Restart(node))
 
     def _hold_a_packet(self) -> None:
-        """A packet is in flight while the group moves on, and arrives when it does something similar again."""
+        """Play an episode in which a packet is delayed across a change of view or leader.
+
+        The stale packet often arrives just when the group is doing something similar again.
+        """
         run, ms = self._run, self._ms(2 * self._lasting_ms(self._timeouts_ms[-1]))
         stir, is_reply = self._pick((self._request, self._change)), False
         if self._settings.reaches("state") and self._odds(0.3):
@@ -246,7 +271,10 @@ class Adversary(Sustained):
         self._wait(2 * SHORT_MS[-1])  # an excluded node would be stopped as soon as the group settles
 
     def _replace_all(self) -> None:
-        """Nodes join, and the earlier members crash: before a slow joiner is in, amid the joins, or as they install."""
+        """Play an episode in which new nodes join and all earlier members crash.
+
+        The members crash before a slow joiner is admitted, in the middle of the joins, or as they install the new view.
+        """
         run, members, ms = self._run, self._run.active(), self._lasting_ms(self._timeouts_ms[0])
         self._request()
         case = self._in_turn("replacement", ("install", "amid", "before", "install", "amid"))
@@ -269,7 +297,10 @@ class Adversary(Sustained):
     # -- Costly episodes ------------------------------------------------------------------------
 
     def _overload(self) -> None:
-        """A burst piles up somewhere. It is then caught up on, or recovered after a crash, and a node joins."""
+        """Play an episode in which a large burst of multicasts piles up behind a blocked link.
+
+        The group then has to catch up, perhaps after a crash. Finally a new node joins, if the level has joins.
+        """
         run, count = self._run, self._in_turn("burst", BURSTS)
         case = self._in_turn(f"burst of {count}", ("lag", "lag, crash", "backlog", "backlog, crash", "lag, change"))
         head, ms = self._head(), self._lasting_ms()
@@ -292,7 +323,7 @@ class Adversary(Sustained):
         run.make(Join())
 
     def _outlast(self) -> None:
-        """A fault, or a time without requests, lasts as long as the patience."""
+        """Play an episode with one very long fault or idle period, which lasts up to the test's `patience_ms`."""
         run, ms = self._run, min(self._settings.patience_ms, MS_MAX)
         if "loss" not in self._faults:  # each retransmission will arrive, and take a step
             ms = min(ms, 50 * self._timeouts_ms[-1])

@@ -1,7 +1,7 @@
-"""The single faults of the search, at every level.
+"""The individual faults that the search makes, at every level.
 
-Each hits the step at which the run has paused, if that is a step of its node. Otherwise it hits the node's next step.
-That is how a fault meets the packets of a request, at whose step no run pauses.
+If the run has paused at a step of the affected node, a fault hits that step. Otherwise it hits the node's next step.
+The second case lets a fault hit the packets that a request causes, since no run pauses at the step of a request.
 """
 
 from __future__ import annotations
@@ -17,15 +17,18 @@ from vsync.conform.protocol import Packet, Store
 from vsync.conform.strategies.watching import Watching
 
 STORES_MAX: Final = 3
-"""How many stores are expected of a step that is still to come."""
+"""How many writes to stable storage a step is assumed to make, if a crash is planned before the step is known."""
 REMEMBERED_MAX: Final = 60
-"""How many of the latest packets on a link may arrive again."""
+"""How many of the latest packets on a link the search considers when it chooses an old packet to deliver again."""
 SIZE_CLASS_BYTES: Final = 40
-"""Packets of one name but different sizes may have different jobs, as an append with and without entries."""
+"""The width of the size classes by which packets of the same name are told apart.
+
+Packets of different sizes may serve different purposes, such as an append with entries and one without.
+"""
 
 
 class Faults(Watching):
-    """The part of an adversary that disturbs packets and restarts nodes."""
+    """The base class of adversaries that disturbs packets and restarts nodes."""
 
     def _block(self, source: str, dest: str, ms: int | None = None) -> None:
         ms = self._ms(ms or self._any_ms())
@@ -34,7 +37,10 @@ class Faults(Watching):
         self._make_one_of(Lose(source, dest, ms), *[Delay(source, dest, ms)] * may_delay)
 
     def _disturb(self, node: str, ms: int = 0) -> None:
-        """Any fault of the network hits a packet of a node, or the answer to it."""
+        """Apply a random network fault to a packet that ``node`` sends, or to the answer to that packet.
+
+        ``ms`` is the duration of the fault, which by default is random too.
+        """
         step = self._paused_at(node)
         packets = [each.dest for each in step.outputs if type(each) is Packet and each.dest != node] if step else []
         dest, ms = self._pick(packets or self._others(node) or [ANY]), ms or self._any_ms()
@@ -46,9 +52,10 @@ class Faults(Watching):
         self._make_one_of(drop, drop, Reorder(*link, ms), Duplicate(*link, ms), Delay(*link, ms), Lose(*link, ms))
 
     def _redeliver(self, node: str) -> None:
-        """Old packets of one kind arrive at a node. If it is just asking for something, they are often old answers.
+        """Make copies of earlier packets of one kind arrive at ``node`` now, at most one from each sender.
 
-        A delay that is chosen when a packet is sent would hardly ever end in the millisecond in which it does harm.
+        If the node has just sent a request, the copies are often old answers to the same kind of request. A delay that
+        is chosen when a packet is sent would hardly ever end in the very millisecond in which the packet does harm.
         """
         if "duplicate" not in self._faults:
             return
@@ -79,13 +86,20 @@ class Faults(Watching):
                 run.make(move)
 
     def _repeat_answers(self, node: str, senders: Sequence[str]) -> None:
-        """The next packet from each sender arrives twice, so that too few may pass for a majority."""
+        """Duplicate the next packet from each of ``senders`` to ``node``.
+
+        A program that counts answers instead of senders may then mistake a minority for a majority.
+        """
         for sender in senders:
             if sender != node:
                 self._run.make(Duplicate(sender, node, 1))
 
     def _moment(self, node: str) -> tuple[Moment, tuple[str, ...]]:
-        """Choose when a node crashes, and whom its last packets reach. Only the paused step can be cut short."""
+        """Choose at which kind of output ``node`` crashes, and which nodes still receive the packets of its last step.
+
+        Return the values for `when` and `reaching` of a `Crash`. Unless the run is paused at a step of this node, the
+        crash is immediate.
+        """
         step = self._paused_at(node)
         if step is None:
             return "now", ()
@@ -97,7 +111,10 @@ class Faults(Watching):
         return when, tuple(sorted(self._some(dests, count)))
 
     def _reboot(self, node: str, when: Moment = "now", reaching: tuple[str, ...] = (), ms: int = 1) -> None:
-        """Make a `Restart`. It may come between any two stores of a step, or between two packets for one node."""
+        """Crash and restart a node with a `Restart` move, and choose at random how much of its last step takes effect.
+
+        The crash may come between any two stores of the step, or between two packets for the same node.
+        """
         step = self._paused_at(node)
         stores = sum(type(each) is Store for each in step.outputs) if step else STORES_MAX
         lost = self._chance.randint(1, stores) if when == "store" and stores > 1 else 1

@@ -1,7 +1,8 @@
-"""Tells a program that floods the network from a run that the search has made too long.
+"""Distinguishes a program that floods the network from a run that the search has made too long.
 
-Faults are stretched to outlast the program's slowest timer. A correct program with a fast timer too may retransmit all
-that time, until the run exceeds its limits. Such a run is played again with short faults, where a true flood recurs.
+The search stretches faults so that they outlast the program's slowest timer. A correct program that also has a fast
+timer may retransmit for all that time, until the run exceeds its limits. Such a run is played again with short faults,
+and a true flood then recurs.
 """
 
 from __future__ import annotations
@@ -24,7 +25,10 @@ def is_too_busy(run: RunResult) -> bool:
 
 
 def overlong_fault_ms(run: RunResult) -> int:
-    """Return the length of the longest fault or wait, if that may be why the run is too busy; otherwise 0."""
+    """Return the length of a run's longest fault or wait, if long faults may be why the run exceeded its limits.
+
+    Return 0 if the run stayed within its limits on steps and bytes, or if long faults do not explain the excess.
+    """
     long = [made for made in run.made if _length_ms(made.move) > SHORT_FAULT_MS]
     if not (long and is_too_busy(run)):
         return 0
@@ -37,7 +41,10 @@ def overlong_fault_ms(run: RunResult) -> int:
 
 
 def with_short_faults(scenario: Scenario) -> Scenario:
-    """Return the same moves, with each `ms` cut to `SHORT_FAULT_MS`. An `Until` whose step never comes is a wait."""
+    """Return the scenario with the duration `ms` of every move limited to `SHORT_FAULT_MS`.
+
+    This includes `Until`, which acts as a plain wait if its step never comes.
+    """
     moves = (
         replace(move, ms=SHORT_FAULT_MS) if getattr(move, "ms", 0) > SHORT_FAULT_MS else move for move in scenario.moves
     )
@@ -45,5 +52,8 @@ def with_short_faults(scenario: Scenario) -> Scenario:
 
 
 def _length_ms(move: Move) -> int:
-    """The `ms` of `Until` and `Commit` is only a limit."""
+    """Return the duration of a fault or a wait.
+
+    For `Until` and `Commit`, whose `ms` is only an upper limit, return 0.
+    """
     return 0 if isinstance(move, Until | Commit) else getattr(move, "ms", 0)

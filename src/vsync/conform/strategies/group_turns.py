@@ -1,4 +1,4 @@
-"""What the turns of the search mean for a group: its requests, and the ways in which it loses members."""
+"""Adapts the general search of `turns` to a group: defines its requests, and how its members crash or are cut off."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from vsync.conform.strategies.watching import SHORT_MS
 TURN_COUNTS: Final = (1, 1, 1, 2, 2, 2, 3)
 DETECTION_MS: Final = (1, 1, 1, 2, 3, 5, 20)
 STEPS_ENOUGH: Final = 3
-"""An episode gets no further turn after so many times the steps of the first run."""
+"""An episode gets no further turn once it has taken this many times the steps of the test's first run."""
 
 
 class GroupTurns(Actions, Turns):
-    """The part of an `Adversary` that plays turns."""
+    """The base class of `Adversary` that implements `Turns` with a group's multicasts, joins and failures."""
 
     _requests: list[Callable[[str], None]]
     _other_requesters = (0, 0, 1, 2, 2)
@@ -51,7 +51,10 @@ class GroupTurns(Actions, Turns):
             self._test_what_remains()
 
     def _begin_a_change(self) -> None:
-        """One member fails or joins, amid multicasts. That leaves more members for the turns to lose."""
+        """Start a change of membership amid multicasts, by making one member fail or one node join.
+
+        Starting with a single failure or a join leaves more members for the later turns to remove.
+        """
         if self._odds(0.45):
             self._hold_answers(node := self._any_node())
             self._change(node)
@@ -61,7 +64,10 @@ class GroupTurns(Actions, Turns):
         self._is_recovering = True
 
     def _test_what_remains(self) -> None:
-        """A last turn, without other faults. Counters and quorums that the past has spoilt show only in a failure."""
+        """Play one last turn, in which a node fails during plain multicasts, without the episode's other faults.
+
+        If earlier faults have corrupted a counter or a quorum, the damage shows only at the next failure.
+        """
         self._requests, self._rates, self._crash_share = [self._send], Rates(requests=0.3), 0.9
         self._lost, self._is_recovering, self._is_pursuit = (), False, True
         self._strike(self._head() if self._odds(0.5) else self._requester())
@@ -157,7 +163,7 @@ class GroupTurns(Actions, Turns):
             self._separate(survivors)
 
     def _hold_answers(self, node: str) -> None:
-        """A node's answers to a multicast arrive only when the others have moved on."""
+        """Delay the packets of ``node`` and start a multicast, so that the node's answers arrive too late."""
         self._run.make(Delay(node, self._pick((ANY, self._head())), self._lasting_ms()))
         self._send(self._requester())
         self._wait(self._pick((2, 3, 4)))
@@ -167,7 +173,10 @@ class GroupTurns(Actions, Turns):
         self._run.make(Crash(node, when, reaching, self._pick(DETECTION_MS)))
 
     def _separate(self, victims: Sequence[str]) -> None:
-        """Running nodes are suspected, by all or by one, and mostly not heard. That outlasts the last separation."""
+        """Separate the running nodes in ``victims`` from the group, by a partition or by wrong suspicions.
+
+        A suspected node usually has its packets blocked too. The separation lasts longer than the previous one.
+        """
         run, others = self._run, self._others(*victims)
         ms = self._ms(max(self._cut_until_ms - run.now_ms, 0) + self._lasting_ms(self._timeouts_ms[-1]))
         self._cut_until_ms = run.now_ms + ms

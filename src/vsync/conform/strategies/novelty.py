@@ -1,6 +1,6 @@
 """What the search learns from the runs that have passed: the program's kinds of steps, its timeouts, and its cost.
 
-The harness knows nothing of a program's protocol. It tells steps apart by their *signature*: the kind of the input, and
+The harness knows nothing of a program's protocol. It classifies steps by their *signature*: the kind of the input, and
 the kinds of the outputs. Faults are aimed at each signature about equally often, however rare it is, and a run that
 has shown a rare one is the beginning of later runs. Mallory (Meng et al. 2023) and ModelFuzz (Gulcan et al. 2025) steer
 by such feedback too, but need instrumented code or a model.
@@ -22,13 +22,16 @@ from vsync.conform.protocol import CACHED_LINES, HEAD_BYTES, Packet, SetTimer, k
 from vsync.conform.run import MOMENTS, Step
 
 USUAL_TIMER_MS: Final = 20
-"""For a program that sets no timers."""
+"""The timeout that the search assumes for a program that sets no timers."""
 COSTLY_SHARE: Final = 0.2
 """The share of all steps that goes to runs with a large burst or a very long fault."""
 COSTLY_RUNS: Final = {"burst": 6, "long fault": 5}
-"""How many such runs a batch has at most."""
+"""The most runs with a large burst, and with a very long fault, that one batch may have."""
 FIRST_RUNS: Final = 6
-"""So many runs only learn: they have neither of those, and continue no other run."""
+"""How many runs at the start of a batch only gather knowledge.
+
+They have no large burst and no very long fault, and do not continue an earlier run.
+"""
 
 TO_SEVERAL: Final = "to several nodes"
 IN_REPLY: Final = "in reply"
@@ -40,9 +43,10 @@ Signature = tuple[str, frozenset[str]]
 
 
 def signature_of(step: Step, *, by_name: bool = False) -> Signature | None:
-    """Return the signature of a step; None if it has no output at which a fault could aim.
+    """Classify a step by the kind of its input and the kinds of its outputs, which together are its signature.
 
-    The packets of a log are told apart `by_name` alone. They carry entries, whose encoding would pass for words.
+    Return None if the step has no output that a fault could hit. With ``by_name``, packets are classified by their
+    `type` alone. Logs need that, because the encoded entries in their packets would be mistaken for meaningful words.
     """
     outputs, dests = set(), set()
     for each in step.outputs:
@@ -68,23 +72,28 @@ def is_request(signature: Signature) -> bool:
 
 @functools.lru_cache(maxsize=CACHED_LINES)
 def _label(kind: str, head: bytes) -> str:
-    """Return the kind of a packet. An encoded one has no words, so its size must stand in for them."""
+    """Return the label by which the search classifies a packet, given its kind and the first bytes of its body.
+
+    The label is normally just the kind. A body with encoded data, such as base64, has no telling words, so its size
+    class is added.
+    """
     return f"{kind} {min(len(head) // 24, 12)}" if _OPAQUE.search(head) else kind
 
 
 @attrs.define
 class Observations:
-    """What one run has shown.
+    """The behaviour that the program has shown in one run, from which later runs of the batch learn.
 
     Attributes:
-        behaviours: Its signatures, and the pairs of them that followed each other at a node. Each has the scenario
-            that leads up to it, if it was rare, and the number of steps up to there.
-        outputs: The kinds of outputs in its signatures.
+        behaviours: The signatures of the run's steps, and the pairs of outputs that followed each other at one node. A
+            rare behaviour maps to the scenario that leads up to it and the number of steps so far, and any other to
+            None.
+        outputs: The kinds of outputs in the signatures.
         aimed_at: The signatures at which faults were aimed.
-        silences: For signatures that a timer causes, how long nothing new had happened before.
-        questions: The choices that it has made in turn.
-        origin: The behaviour from which the run has continued an earlier one.
-        expense: "burst" or "long fault", if the run has one.
+        silences: For each signature that a timer causes, how long nothing new had happened before its first step.
+        questions: The names of the round-robin choices that the run has made.
+        origin: The behaviour at which this run continued an earlier run, if it did.
+        expense: "burst" or "long fault" if the run is of one of these costly kinds, and otherwise empty.
     """
 
     behaviours: dict[Hashable, tuple[Scenario, int] | None] = attrs.field(factory=dict)
@@ -97,14 +106,16 @@ class Observations:
 
 
 class Knowledge:
-    """The sum of the observations of a batch. It changes only between runs, so the same draw gives the same run.
+    """What the search has learned about the program from the passed runs of one batch.
+
+    It changes only between runs, so that the same draw gives the same run.
 
     Args:
-        first: The steps of a first run, which has a few multicasts.
-        seed: That of the batch.
+        first: The steps of the test's first run, which has a few multicasts.
+        seed: The seed of the batch.
 
     Attributes:
-        usual_steps: How many steps that run has.
+        usual_steps: The number of steps in the test's first run.
     """
 
     def __init__(self, first: list[Step], seed: int = 0) -> None:
@@ -123,7 +134,7 @@ class Knowledge:
         self.learn(first, Observations())
 
     def learn(self, steps: list[Step], observed: Observations) -> None:
-        """Add a run that has passed."""
+        """Update the knowledge with the steps and the observations of a run that has passed."""
         self._runs += 1
         self._steps += len(steps)
         self._runs_with[observed.expense] += 1
@@ -143,18 +154,19 @@ class Knowledge:
                     self._ways[behaviour] = way
 
     def timeouts_ms(self) -> list[int]:
-        """Return the times after which the program acts by itself, in ascending order.
+        """Return the program's apparent timeouts, in ascending order.
 
-        Those are its timers and, since it may count their ticks, the usual silences before the steps that they cause.
+        These include the periods of its timers. A program may also count the ticks of a short timer, so the list
+        includes the typical idle time before each kind of step that a timer causes.
         """
         usual = [sorted(each)[len(each) // 2] for each in self._silences.values() if 8 * len(each) > self._runs]
         return sorted(ms for ms in {*self._periods.values(), *usual} if ms > 5) or [USUAL_TIMER_MS]
 
     def worth(self, signature: Signature) -> float:
-        """Return how much a step is worth a fault, on average about 1.
+        """Return a weight that says how promising a step with this signature is as the target of a fault.
 
-        A step whose effect can be partial is worth more than a mere reply, and one that faults have seldom hit more
-        than the others.
+        The average weight is about 1. A step whose effect can be partial, such as one that sends to several nodes,
+        weighs more than a mere reply. A kind of step that faults have seldom hit also weighs more.
         """
         outputs = signature[1]
         has_effect = not outputs.isdisjoint(("deliver", "store"))
@@ -167,13 +179,22 @@ class Knowledge:
         return any(5 * (self._seen[output] + 1) < 2 * self._runs for output in signature[1])
 
     def wants_way(self, behaviour: Hashable, steps: int) -> bool:
-        """Return whether few runs have shown a behaviour, and none after so few steps."""
+        """Return whether to save the moves that led to ``behaviour``, so that later runs can start from there.
+
+        The moves are saved if at most a quarter of the runs have shown the behaviour, and this run has reached it
+        sooner than the moves saved so far. ``steps`` is the number of steps that this run needed. If no moves are saved
+        yet, the limit is twice the length of an average run.
+        """
         if 4 * self._seen.get(behaviour, 0) > self._runs:
             return False
         return steps < self._ways.get(behaviour, (None, 2 * self._steps / self._runs))[1]
 
     def rare_way(self, chance: Random) -> tuple[Hashable, Scenario] | None:
-        """Choose a behaviour, the rarer the likelier, with the moves that lead up to its step."""
+        """Choose a rare behaviour of an earlier run, and return it with the scenario that leads up to it.
+
+        Rarer behaviours and shorter scenarios are more likely. Return None during the first few runs, or if no scenario
+        is saved.
+        """
         if self._runs < FIRST_RUNS or not self._ways:
             return None
         weights = [1 / (self._seen[each] * (20 + steps)) for each, (_, steps) in self._ways.items()]
@@ -181,16 +202,25 @@ class Knowledge:
         return behaviour, self._ways[behaviour][0]
 
     def turn(self, question: str) -> int:
-        """Return a number that grows by one with each answer to a question, and with each seed."""
+        """Return the position in the round-robin order for the choice named ``question``.
+
+        The position grows by one each time that the choice is made, and with each new seed.
+        """
         return self._seed + self._asked[question]
 
     def affordable(self) -> str:
-        """Return the expense whose turn it is, if there are steps to spare for it."""
+        """Return which costly kind of run to make next: "burst", "long fault", or an empty string for neither.
+
+        A costly run is allowed only while such runs have taken a small share of all steps so far.
+        """
         if self._runs < FIRST_RUNS or self._steps - self._spent[""] > COSTLY_SHARE * self._steps:
             return ""
         wanted = [name for name in self._expenses if self._runs_with[name] < COSTLY_RUNS[name]]
         return min(wanted, key=lambda name: self._spent[name] * (1 if name == "burst" else 3), default="")
 
     def give_up(self, expense: str) -> None:
-        """Note that the program exceeds the limits of a run with this expense."""
+        """Stop making one costly kind of run, because the program exceeds the limits of a run with it.
+
+        ``expense`` is "burst" or "long fault".
+        """
         self._expenses.remove(expense)

@@ -31,28 +31,31 @@ from vsync.conform.strategies.group_turns import DETECTION_MS, GroupTurns
 from vsync.conform.strategies.novelty import Signature, signature_of
 
 LENGTHS: Final = (0.5, 1, 1, 2)
-"""The steps of an episode, in multiples of those of the first run."""
+"""The choices for the length of an episode, in multiples of the steps of the test's first run."""
 ROUNDS_MAX: Final = 60
 """How many requests and faults an episode has at most."""
 LOADS: Final = (0.1, 0.3, 0.5, 0.7)
-"""The share of requests among them."""
+"""The choices for the share of an episode's actions that are requests rather than faults."""
 CHURNS: Final = (0, 0, 0.2, 0.5, 0.9)
-"""How often an idle group gets a failure or a join, and not a multicast."""
+"""The choices for the probability that an idle group gets a failure or a join instead of a multicast."""
 PACES: Final = (0.3, 0.5, 0.8)
-"""How often the first step of a kind is hit. Its repetitions are hit less and less."""
+"""The choices for the probability of pausing at the first step of each kind. Repetitions are ever less likely."""
 GAPS: Final = (0.5, 0.6, 0.75, 0.9)
-"""How often time passes after a request or a fault."""
+"""The choices for the probability that time passes after a request or a fault."""
 KINDS: Final = (2, 3, 3, 4, 6, 10)
 """How many kinds of faults an episode draws. The fewer they are, the more often they meet each other."""
 
 
 class Sustained(GroupTurns):
-    """The part of an `Adversary` that keeps a group under load and faults."""
+    """The base class of `Adversary` that plays episodes of continuous requests and small faults."""
 
     _longest_ms: int
 
     def _sustain(self) -> None:
-        """Some kinds of faults, and requests, hit random steps. In the end, a node that others depend on may fail."""
+        """Play an episode in which requests, and a few kinds of faults, keep hitting random steps.
+
+        The episode may end with the crash of a node that the others depend on, such as the leader.
+        """
         run, faults = self._run, self._simple_faults()
         swarm = self._chance.choices([*faults], [*faults.values()], k=self._pick(KINDS)) if faults else []
         self._longest_ms = self._lasting_ms() * self._pick((1, 1, 3))
@@ -89,13 +92,16 @@ class Sustained(GroupTurns):
             self._crash(self._head() if self._odds(0.6) else self._node())
 
     def _lag(self) -> None:
-        """A node hears nothing from another, mostly from the leader, while the others continue."""
+        """Usually block one link for a long time, so that one node falls behind.
+
+        The blocked sender is mostly the leader.
+        """
         source = self._head() if self._odds(0.7) else self._node()
         if self._others(source) and self._odds(0.7):
             self._block(source, self._pick(self._others(source)), self._lasting_ms(self._timeouts_ms[-1]))
 
     def _stir(self, churn: float) -> None:
-        """Give an idle group something to do."""
+        """Give an idle group work: a failure or a join with the probability ``churn``, and otherwise a multicast."""
         if not self._odds(churn):
             self._load()
         elif len(self._nodes()) < 3 and self._settings.reaches("state"):
@@ -104,7 +110,7 @@ class Sustained(GroupTurns):
             self._change()
 
     def _simple_faults(self) -> dict[Callable[[], None], float]:
-        """Return the faults that this test allows, with their weights."""
+        """Return the methods that make each simple fault which this test allows, with weights for a random choice."""
         faults, reaches = {*self._faults}, self._settings.reaches
         blocks = bool(faults & {"delay", "loss"})
         has_quorums = reaches("membership") or ("crash" in faults and not reaches("views"))
@@ -125,12 +131,15 @@ class Sustained(GroupTurns):
         return {fault: weight for fault, weight in weights.items() if weight}
 
     def _length_ms(self) -> int:
-        """Choose the length of a fault on a logarithmic scale, from 2 ms to the episode's longest, rather long."""
+        """Return a random duration for a fault, between 2 ms and the episode's maximum.
+
+        The scale is logarithmic, with a bias towards long durations.
+        """
         exponent = self._chance.random() ** 0.7
         return min(round(2 * (self._longest_ms / 2) ** exponent), self._settings.patience_ms, MS_MAX)
 
     def _load(self) -> None:
-        """A member multicasts, often the one that has just taken a step."""
+        """Make a random member multicast, often the member whose step the run has paused at."""
         if members := self._run.active():
             node = self._node() if self._odds(0.5) else self._pick(members)
             if self._odds(0.2):  # no run pauses at the step of a request
@@ -165,7 +174,10 @@ class Sustained(GroupTurns):
         self._run.make(Partition(tuple(sorted(side)), ms, is_noticed))
 
     def _doubt(self) -> None:
-        """A node wrongly suspects another, mostly an older one, whose role it may then take."""
+        """Make one node wrongly suspect another.
+
+        The suspect is often an older node, whose role the first may then take over.
+        """
         if len(pair := self._nodes()[:2] if self._odds(0.4) else self._some(self._nodes(), 2)) == 2:
             suspect, by = pair if self._odds(0.65) else pair[::-1]
             ms = self._length_ms()
@@ -175,7 +187,7 @@ class Sustained(GroupTurns):
                 self._block(by, suspect, ms)
 
     def _silence(self, step: Step) -> None:
-        """A node has installed a view, and hardly anybody hears of it."""
+        """Crash or cut off the node that installs a view in ``step``, so that few other nodes hear of the view."""
         reached = self._witnesses(self._others(step.node))
         if self._has_spare(step.node) and self._odds(0.5):
             self._run.make(Crash(step.node, "install", tuple(reached)))

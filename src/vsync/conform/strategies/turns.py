@@ -1,15 +1,16 @@
 """The general search, for logs and groups alike: a few *turns*, each of which leaves work half done.
 
-A turn lets the program run up to one step, lets the packets of that step reach any subset of the nodes, and then loses
-some of those who know of it. The others have to recover, and the next turn hits that recovery, or the work after it.
-Figure 8 of the Raft paper is three such turns. A sequencer that fails with the only member that has heard it is one.
+A turn lets the program run up to one step, and lets the packets of that step reach only some nodes, the *witnesses*. It
+then *loses* some of the nodes that know of the step, by crashing them or cutting them off. The other nodes have to
+recover, and the next turn hits that recovery, or the work after it. Figure 8 of the Raft paper is three such turns. A
+sequencer that fails together with the only member that has heard it is one turn.
 
 Most bugs need only a few well-placed faults, so a turn chooses one step, as PCT chooses its change points (Burckhardt
-et al. 2010). It counts kinds of steps and not steps, or nearly every fault would hit a heartbeat. Between those points
-come requests and small faults. Each episode leaves out some kinds of them altogether, since one kind may undo what
-another has prepared (Groce et al. 2012, Swarm Testing).
+et al. 2010). It counts kinds of steps rather than steps, because otherwise nearly every fault would hit a heartbeat.
+Requests and small faults come between the chosen steps. Each episode leaves out some kinds of them altogether, since
+one kind may undo what another has prepared (Groce et al. 2012, Swarm Testing).
 
-Nothing here knows a protocol. A level says what a request is, how nodes are lost, and when the nodes have recovered.
+Nothing here knows a protocol. A subclass defines what a request is, how nodes are lost, and when they have recovered.
 """
 
 from __future__ import annotations
@@ -28,14 +29,18 @@ from vsync.conform.strategies.novelty import TO_SEVERAL, Signature
 from vsync.conform.strategies.watching import SHORT_MS
 
 Point = Literal["round", "takeover", "decision", "any step", "none"]
-"""Where a turn strikes. A *round* is a new kind of step that sends to several nodes. In a *takeover*, a node
-has its votes and acts on them. In a *decision*, a node tells its user something that it cannot take back."""
+"""The kind of step at which a turn pauses the run to inject its faults.
+
+A *round* is a new kind of step that sends to several nodes. In a *takeover*, a node has won its votes and acts on them.
+In a *decision*, a node tells its user something that it cannot take back.
+"""
 IN_A_RECOVERY: Final[dict[Point, float]] = {"round": 2.5, "takeover": 2, "decision": 2, "any step": 1, "none": 3}
 IN_A_PURSUIT: Final[dict[Point, float]] = {"round": 1.5, "takeover": 4, "decision": 3.5}
 PURSUIT_SHARES: Final = {1: 0, 2: 0.3, 3: 0.6}
-"""By the number of turns, how many episodes are a *pursuit*: each turn loses the node that has got furthest.
+"""The share of episodes that are a *pursuit*, by the episode's number of turns.
 
-Independent choices would seldom do that three times in a row.
+In a pursuit, each turn crashes or cuts off the node that has got furthest. Independent choices would seldom do that
+three times in a row.
 """
 AFTER_REQUESTS: Final[dict[Point, float]] = {"round": 2, "decision": 4, "any step": 1.5}
 ORDINALS: Final[dict[Point, Sequence[int]]] = {
@@ -45,10 +50,10 @@ ORDINALS: Final[dict[Point, Sequence[int]]] = {
     "any step": range(1, 8),
     "none": (1,),
 }
-"""Which of the steps of its kind a point is."""
+"""For each kind of step, the choices of which occurrence a turn pauses at: the first, the second and so on."""
 RUSH_SHARE: Final = 0.15
 INTERFERENCES_MAX: Final = 6
-"""How many steps get a request or a small fault on the way to one point."""
+"""The most steps that get a request or a small fault while the search waits for the step at which a turn pauses."""
 MOVES_ENOUGH: Final = 200
 
 Sees = Callable[[Step, Signature], bool]
@@ -56,7 +61,7 @@ Sees = Callable[[Step, Signature], bool]
 
 @attrs.frozen(kw_only=True)
 class Rates:
-    """How often an episode has each ingredient, where there is an occasion for it."""
+    """The probabilities with which an episode adds requests and each kind of small fault."""
 
     requests: float = 0
     disturbances: float = 0
@@ -66,12 +71,12 @@ class Rates:
 
 
 class Turns(Faults):
-    """The part of an adversary that plays turns."""
+    """The base class of adversaries that plays turns: it interrupts a node's work, and makes the others recover."""
 
     _other_requesters: Sequence[int]  # how many more nodes get requests at the same time
-    _relay_share: float  # how often a witness gets a request, which then depends on what only few have heard
+    _relay_share: float  # how often a witness gets a request, which then depends on what few nodes know
     _rates = Rates()
-    _point: Point = "any step"  # of the latest turn in a recovery
+    _point: Point = "any step"  # the kind of step that the latest turn in a recovery aimed at
     _lost: Sequence[str] = ()  # the victims of the latest turn, while they are away
     _is_recovering = _is_pursuit = False
 
@@ -83,36 +88,45 @@ class Turns(Faults):
 
     @abstractmethod
     def _takes_over(self, step: Step, signature: Signature) -> bool:
-        """Whether a step is a takeover."""
+        """Return whether a step looks like a takeover, in which a node has won its votes and begins to lead."""
 
     @abstractmethod
     def _decides(self, step: Step) -> bool:
-        """Whether a step is a decision."""
+        """Return whether a step tells the node's user something irrevocable, such as a delivery."""
 
     @abstractmethod
     def _let_work(self, sees: Sees, *, is_brief: bool) -> Step | None:
-        """Let the nodes work until they are done, or for a few round trips. Pause at a step if `sees` says so."""
+        """Let the nodes run until they have finished their work, or with ``is_brief`` only for a few round trips.
+
+        If ``sees`` returns True for a step, pause there and return the step. Otherwise return None.
+        """
 
     @abstractmethod
     def _confine(self, node: str, witnesses: Sequence[str]) -> None:
-        """For a while, only the witnesses hear a node."""
+        """Add faults so that, for a while, the packets of ``node`` reach only the nodes in ``witnesses``."""
 
     @abstractmethod
     def _lose(self, victims: Sequence[str]) -> None:
-        """Make the others do without these nodes. Those that were lost before come back, if they can."""
+        """Crash or cut off the nodes in ``victims``, so that the other nodes have to manage without them.
+
+        Nodes that were cut off earlier are reconnected, if that is possible.
+        """
 
     @abstractmethod
     def _move_on(self) -> None:
-        """Let nodes that have recovered do new work, on top of whatever the recovery has got wrong."""
+        """Give the nodes new work after a recovery, so that they build on any mistake that the recovery has made."""
 
     @abstractmethod
     def _has_had_enough(self) -> bool:
-        """Whether the run should get no further turn."""
+        """Return whether to stop adding faults to this run, for example because it has failed or is long enough."""
 
     # -- Turns ----------------------------------------------------------------------------------
 
     def _take_turns(self, count: int) -> None:
-        """Play so many turns. The nodes then still have to recover from the last."""
+        """Play up to ``count`` turns, each of which interrupts one step and then crashes or cuts off some nodes.
+
+        When this returns, the nodes have not yet recovered from the last turn.
+        """
         self._is_pursuit = self._odds(PURSUIT_SHARES[min(count, 3)])
         self._rates = Rates(
             requests=self._pick((0.1, 0.4, 0.8)),
@@ -128,7 +142,11 @@ class Turns(Faults):
             self._strike(step.node if step else self._requester())
 
     def _choose_step(self) -> Step | None:
-        """Pause in a recovery, or in the work for new requests. Without a step, the turn hits a request itself."""
+        """Run the program up to the step that the next faults will hit, pause there, and return the step.
+
+        The step belongs to a recovery if one is in progress, and otherwise to the handling of new requests. None means
+        that no step was chosen, and that the faults should hit a new request instead.
+        """
         if self._is_recovering:
             points = IN_A_PURSUIT if self._is_pursuit else IN_A_RECOVERY
             # Attempts that get equally far differ little, so the last point is less likely.
@@ -150,7 +168,11 @@ class Turns(Faults):
         return self._advance(self._weighted(AFTER_REQUESTS), is_brief=True)
 
     def _strike(self, node: str) -> None:
-        """What a node does now reaches only some. Then the node is lost, or those, or both."""
+        """Let the current packets of ``node`` reach only some nodes, and then crash or cut off some nodes.
+
+        These are the faults of one turn. The nodes that fail are usually ``node`` itself, the nodes that heard it, or
+        both.
+        """
         step, informed = self._paused_at(node), [node]
         witnesses = self._subset(self._others(node))
         if self._is_pursuit and self._odds(0.7):  # they can then all be lost
@@ -182,7 +204,11 @@ class Turns(Faults):
                 self._reboot(each)
 
     def _spread(self, node: str, witnesses: list[str]) -> list[str]:
-        """Let the witnesses answer, decide or build on what they have heard. Return who knows, the best first."""
+        """Let a little time pass, so that the receivers of a node's packets can act on them.
+
+        ``node`` is the sender, and ``witnesses`` are the receivers. Return the nodes that know of the packets,
+        beginning with the node that has got furthest.
+        """
         informed = [node, *witnesses]
         how_long = self._weighted({"hops": 2 if self._is_pursuit else 4, "decision": 2, "round trips": 3})
         if how_long == "hops":
@@ -199,7 +225,11 @@ class Turns(Faults):
         return informed
 
     def _victims(self, informed: list[str]) -> list[str]:
-        """Choose a minority, mostly of those who know most. Of an even number of nodes, it may be half."""
+        """Choose the nodes to crash or cut off, preferring the nodes that know most about the interrupted step.
+
+        ``informed`` lists the nodes that know of the step, best informed first. The result is normally a minority, but
+        may be exactly half of the nodes. At the level `views`, it may be more.
+        """
         informed = [*dict.fromkeys(informed)]
         room = max((len(self._nodes()) - self._odds(0.85)) // 2, 1)
         if self._settings.level == "views":  # the given views need no majority
@@ -213,14 +243,20 @@ class Turns(Faults):
         return [self._run.steps[step.sent_in].node] if step.sent_in >= 0 else []
 
     def _subset(self, nodes: Sequence[str]) -> list[str]:
-        """Choose any subset. The likeliest sizes are none, one, half, and all but one."""
+        """Return a random subset of ``nodes``. The likeliest sizes are none, one, half, and all but one."""
         sizes = (0, 0, 1, 1, 1, (len(nodes) + 1) // 2, max(len(nodes) - 1, 0), self._chance.randint(0, len(nodes)))
         return self._some(nodes, self._pick(sizes))
 
     # -- Between the points ---------------------------------------------------------------------
 
     def _advance(self, point: Point, *, is_brief: bool = False) -> Step | None:
-        """Let the nodes work up to such a point, if it comes, with requests and small faults on the way."""
+        """Run the program until it takes a step of the kind ``point``, and pause there.
+
+        Return the step, or None if none came.
+
+        Requests and small faults are added at random along the way. With ``is_brief``, the wait lasts only a few round
+        trips.
+        """
         seen = Counter[Signature]()
         rounds: set[frozenset[str]] = set()
         left = self._pick(ORDINALS[point])
@@ -259,7 +295,11 @@ class Turns(Faults):
         return step
 
     def _interferences(self, step: Step, signature: Signature, times: int) -> list[Callable[[str], None]]:
-        """Choose what happens at a step. Requests mostly meet a node that has just taken the lead, or a new view."""
+        """Choose at random which small faults and requests to add at a step, and return them as functions of the node.
+
+        ``times`` says how often this kind of step has occurred, and repetitions are less likely to be hit. Requests
+        mostly go to a node that has just become the leader or installed a view.
+        """
         rates, outputs = self._rates, signature[1]
         worth = self._knowledge.worth(signature) / times
         is_beginning = self._is_recovering and (self._takes_over(step, signature) or "install" in outputs)
@@ -269,7 +309,7 @@ class Turns(Faults):
             self._interrupt: rates.restarts * worth * (0.6 if "install" in outputs else 0.07),
             self._ask_amid_faults: rates.requests * (1 / times if is_beginning else worth / 5),
         }
-        # A rare occasion must not be left to the rates.
+        # A rare kind of step gets extra faults, even if this episode's rates are low.
         if times == 1 and self._knowledge.is_rare(signature):
             odds[self._disturb] += 0.3
             odds[self._interrupt] += 0.15 * ("restart" in self._features)
@@ -284,7 +324,10 @@ class Turns(Faults):
         self._ask(self._pick((step and self._dests(step)) or [node]))
 
     def _rush(self) -> None:
-        """Requests overlap, and many of their packets are lost, repeated or a little late. No timeout passes."""
+        """Make several overlapping requests, and lose, duplicate or briefly delay many of their packets.
+
+        All this happens within a few milliseconds, so that no timeout of the program expires.
+        """
         for _ in range(self._pick((2, 3, 4))):
             node = self._requester()
             for _ in range(2):
@@ -295,7 +338,7 @@ class Turns(Faults):
                 self._redeliver(self._any_node())
 
     def _slow_down(self) -> None:
-        """Some links or nodes lag, so that the nodes see the next requests in different orders."""
+        """Block a few random links for a while, so that the nodes see the next requests in different orders."""
         for _ in range(self._pick((1, 1, 2, 3))):
             source = self._requester()
             dest = self._pick(self._others(source) or [source])
@@ -305,7 +348,10 @@ class Turns(Faults):
         return self._head() if self._odds(0.45) else self._any_node()
 
     def _ask_several(self, node: str) -> None:
-        """A node gets requests, or others do, which gives it something to answer or to order."""
+        """Give requests to ``node``, to a few other nodes, or to both, at about the same time.
+
+        Requests at other nodes give ``node`` something to answer or to put in order.
+        """
         others = self._some(self._others(node), self._pick(self._other_requesters))
         for number, each in enumerate(others if others and self._odds(0.5) else [node, *others]):
             self._wait(self._pick((0, 0, 0, 1)) if number else 0)

@@ -1,7 +1,7 @@
-"""How the search watches a run, at every level.
+"""Lets the search watch a run and pause it, at every level.
 
-It lets the program run, and pauses it at a step, before the outputs of that step take effect. The next faults then hit
-this step. All this is recorded as ordinary moves, which repeat the run without the search.
+The search lets the program run, and pauses it at a step, before the outputs of that step take effect. The next faults
+then hit this step. All this is recorded as ordinary moves, which repeat the run without the search.
 """
 
 from __future__ import annotations
@@ -19,17 +19,20 @@ from vsync.conform.strategies.choices import Choices
 from vsync.conform.strategies.novelty import Knowledge, Observations, Signature
 
 Draw = tuple[bytes, ...]
-"""What Hypothesis draws: a block of bytes for the run, and one for each of its episodes. They seed all choices."""
+"""The random input that Hypothesis generates for one run: a block of bytes for the run, and one for each episode.
+
+These bytes seed all choices of the adversary.
+"""
 SHORT_MS: Final = (1, 2, 3, 4, 5, 6, 8, 10)
 CONTINUED_SHARE: Final = 0.12
-"""How many runs begin with the moves that have led an earlier one to a rare step."""
+"""The share of runs that begin by replaying an earlier run up to a rare step."""
 
 
 class Watching(Choices, ABC):
-    """The part of an adversary that knows the nodes, the time, and what is new in a run.
+    """The base class of all adversaries. It helps to choose nodes and durations, and records the program's behaviour.
 
     Attributes:
-        observed: What the run has shown.
+        observed: The behaviour that this run has shown, from which later runs learn.
     """
 
     _run: Engine
@@ -48,7 +51,7 @@ class Watching(Choices, ABC):
         return Scenario(self._settings.nodes or nodes, (), self._chance.randint(0, SEED_MAX))
 
     def _rare_beginning(self) -> Scenario | None:
-        """Now and then, return the moves that have led an earlier run to a rare step."""
+        """Occasionally return a scenario that replays an earlier run up to a rare step. Usually, return None."""
         way = self._knowledge.rare_way(self._chance) if self._odds(CONTINUED_SHARE) else None
         if way is None:
             return None
@@ -56,7 +59,7 @@ class Watching(Choices, ABC):
         return beginning
 
     def _follow(self, step: Step, signature: Signature) -> None:
-        """Note the behaviour of a step, so that later runs can begin there."""
+        """Record the kind of a step in `observed`, so that later runs can start from this step if its kind is rare."""
         self.observed.outputs |= signature[1]
         self._note(signature)
         if previous := self._previous.get(step.node):
@@ -102,7 +105,7 @@ class Watching(Choices, ABC):
         return self._pick(SHORT_MS) if self._odds(0.5) else self._lasting_ms()
 
     def _ms(self, ms: float) -> int:
-        """Return the nearest time that a fault may last."""
+        """Round a duration to whole milliseconds, and clamp it to the range that a fault may last."""
         return max(1, min(round(ms), self._settings.patience_ms, MS_MAX))
 
     def _wait(self, ms: int) -> None:
