@@ -99,7 +99,7 @@ class Watching(Choices, ABC):
 
     @abstractmethod
     def _lasting_ms(self) -> int:
-        """Choose a time that outlasts one of the program's timeouts."""
+        """Return a random duration that is on the scale of one of the program's timeouts."""
 
     def _any_ms(self) -> int:
         return self._pick(SHORT_MS) if self._odds(0.5) else self._lasting_ms()
