@@ -58,7 +58,10 @@ async def create_cluster(address: str, directory: str | os.PathLike[str], *, mac
 
 
 class _Unplugged(Network):
-    """Nobody can reach the node while its directory is not in place. It has nobody to dial."""
+    """A network that opens no port, so that nobody can reach the node while its data directory is being written.
+
+    The node is the only one in its cluster, so it makes no connections either.
+    """
 
     def may_be_dialled_late(self, settings: Settings) -> bool:
         return False

@@ -43,7 +43,7 @@ class Daemon:
         self._stop_listening: Callable[[], object] | None = None
 
     def _assemble(self, settings: Settings) -> None:
-        """Make the parts that depend on the working directory."""
+        """Create the site and the other parts whose paths depend on the working directory."""
         network, local = self._networks
         self.site = Embedded(settings, network)
         self._local = local or UnixNetwork(settings.processes_max)

@@ -42,6 +42,18 @@ Recording a run, for ``vsync.testing.replay``:
 - ``journal``: writes these inputs, the notices and the calls to a file.
 - ``journal_format``: the entries of that file, and how they are read.
 
+Terms:
+
+- A *call* is a request from a process to its site. A *notice* is an answer or an event that the site sends back.
+- An *access* starts processes at a site, and a *line* is the channel between one process and its site.
+- The *reader* of a stream is the task that iterates over it. The *position* of an event is its index in the order in
+  which the process received the events of all its streams.
+- A *route* is the destinations and the kind of a multicast.
+- A state is saved as *chunks* of any size, and sent as *pieces* of a bounded size. A *donation* is an outgoing state
+  transfer. The *lineage* identifies a group's state, and changes when that state is lost.
+- A *plain* group or member is one that the application reads itself, rather than a service or another tool.
+- A *journal* is a file with the recorded inputs of an application. A *step* is one callback of the application.
+
 The application lags behind its site by the events that it has not read. Suppose that the oldest member has ten updates
 unread when a view adds a joiner. If it saved its state as soon as the site asked, the state would lack these ten, and
 the joiner would never get them, because they belong to the view before. So the request to save is an item in the

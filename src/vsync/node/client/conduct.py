@@ -1,8 +1,8 @@
-"""What a program has done, as far as that decides whether ``vsync.run`` may call its ``main`` again.
+"""Tracks what a program has done, so that ``vsync.run`` can decide whether to call its ``main`` again.
 
-A member, a leader, a worker or the owner of an ephemeral key has lost its role by an exclusion, and is written to get
-it back. A client that only reads can repeat its reads. But a client whose whole program is one payment would pay twice.
-A lock is no such role: that client may well take one around its payment.
+A member, a leader, a worker or the owner of an ephemeral key loses its role in an exclusion, and is written to regain
+that role. A client that only reads can repeat its reads. But a client whose whole program is one payment would pay
+twice. Holding a lock does not count as a role, because such a client may well take a lock around its payment.
 
 A program counts as a worker only once ``take`` has given it a job. Waiting in ``take`` is not enough, because the
 client that has paid may be waiting for its receipt in a queue.
@@ -12,10 +12,12 @@ from __future__ import annotations
 
 
 class Conduct:
-    """That of one node. What a spawned process does counts for the node that has spawned it, too.
+    """Records whether a program has written or taken a role, which decides whether ``vsync.run`` may restart it.
+
+    Each ``Node`` has one such record. The actions of a spawned process also count for the node that spawned it.
 
     Attributes:
-        restart: The argument of ``vsync.run``. Unless it is None, nothing else counts.
+        restart: The argument of ``vsync.run``. True or False overrides the record.
     """
 
     def __init__(self, spawner: Conduct | None = None) -> None:
@@ -25,7 +27,7 @@ class Conduct:
         self._has_belonged = False
 
     def why_not_restart(self) -> str:
-        """Return the reason why ``main`` may not be called again; nothing if it may."""
+        """Return why ``main`` must not be called again after an exclusion, or an empty string if it may be."""
         if self.restart is not None:
             return "" if self.restart else "restart=False was passed"
         if self._has_belonged or not self._has_written:
@@ -33,13 +35,16 @@ class Conduct:
         return "it would repeat a write or the call of an entry. If that is harmless, pass restart=True to vsync.run"
 
     def note_write(self) -> None:
-        """Note a write, a multicast, or the call of an entry."""
+        """Record that the program has written, multicast or called a service, which a restart would repeat."""
         self._has_written = True
         if self._spawner:
             self._spawner.note_write()
 
     def note_belonging(self) -> None:
-        """Note that the program is a leader, owns an ephemeral key, has got a job, or has begun to join a group."""
+        """Record that the program has taken a role that it should regain after an exclusion.
+
+        It has become a leader, created an ephemeral key, taken a job, or begun to join a group.
+        """
         self._has_belonged = True
         if self._spawner:
             self._spawner.note_belonging()

@@ -1,11 +1,13 @@
-"""Makes sure that a program hears of an exclusion that has cost it its groups.
+"""Ensures that a program finds out when an exclusion has removed it from its groups.
 
-A ``Group`` belongs to one process, so its calls raise ``Excluded`` for ever. A ``Node`` starts a new process instead,
-which suits a client. But a member that is excluded between two calls of its node would carry on in no group. So while
-the block of a lost group is open, the node's next call raises, unless another call has done so.
+A ``Group`` belongs to one process, so after an exclusion its calls raise ``Excluded`` for ever. A ``Node`` starts a new
+process instead, which suits a client. But a member that is excluded between two calls of its node would carry on
+without being in any group. So while the program is inside the ``async with`` block of a lost group, the node's next
+call raises ``Excluded``, unless an earlier call has done so. The exclusion is then *reported*.
 
-That call may be one of a task that merely sends, and tries again. Therefore the node's next *read* raises as well,
-unless a reader has been told, or the task that has the block, or the program has joined again.
+The error may reach a task that only sends, and that simply retries. Therefore the node's next *read* raises as well,
+unless the program has joined the group again or the exclusion is *handled*. It is handled once the error has reached a
+reader, or the task that entered the group's block.
 
 The groups of tools do not count, because each tool reports an exclusion in its own way.
 """
@@ -20,7 +22,11 @@ from vsync.node.values.events import Excluded
 
 
 class Reporting:
-    """Surrounds a call of the application, and notes if that tells it of the end of these processes."""
+    """A context manager around a call of the application, which records that the call has raised ``Excluded``.
+
+    The record is made on each of ``processes`` that has ended, so that the node need not report the same exclusion
+    again. ``is_read`` says that the call reads events.
+    """
 
     def __init__(self, processes: list[Process], *, is_read: bool = False) -> None:
         self._processes = processes
@@ -40,7 +46,12 @@ class Reporting:
 
 
 class Exclusions:
-    """The latest process of a node, and earlier ones with groups. Its calls run in ``calling`` or ``reading``."""
+    """Tracks the exclusions that a node still has to report to its application.
+
+    It holds the node's current process, and the ended processes whose groups the program may still be using. The node
+    wraps each call in the context manager ``calling``, and each read in ``reading``, to record when ``Excluded`` is
+    raised.
+    """
 
     def __init__(self) -> None:
         self._processes: list[Process] = []
@@ -48,16 +59,16 @@ class Exclusions:
         self.reading = Reporting(self._processes, is_read=True)
 
     def started(self, process: Process) -> None:
-        """Note a new process. All earlier ones have ended."""
+        """Record that the node has started a new process, which implies that all its earlier processes have ended."""
         self._processes[:] = [each for each in self._unhandled() if each.groups or each.added]
         self._processes.append(process)
 
     def acknowledge(self) -> None:
-        """Forget the earlier processes."""
+        """Forget all processes but the current one, so that their exclusions are no longer reported."""
         del self._processes[:-1]
 
     def check(self, *, is_read: bool = False) -> None:
-        """Raise ``Excluded`` if the program has yet to hear that it has lost a group."""
+        """Raise ``Excluded`` if the program has lost a group through an exclusion and does not know yet."""
         if len(self._processes) == 1:  # as for nearly every multicast
             return
         for process in self._unhandled():
@@ -65,7 +76,10 @@ class Exclusions:
                 process.raise_if_ended()
 
     def check_additions(self) -> None:
-        """The same for a group that was lost before ``Node.added`` could hand it out."""
+        """Raise ``Excluded`` if an exclusion has cost the program a group that ``Node.added`` had not yet returned.
+
+        The error is raised only if the program does not know of the exclusion yet.
+        """
         for process in self._unhandled():
             if process.added and not process.is_end_reported:
                 process.raise_if_ended()

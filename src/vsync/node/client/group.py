@@ -76,7 +76,7 @@ class Group(Generic[T]):
     def brought_state(self) -> bool:
         """Whether this member kept its own state: it created the group, or all members that had the state are gone.
 
-        It is also true for each member that has joined without a ``state``, since none is sent to that.
+        It is also true for a member that joined without a ``state``, since no state is sent to such a member.
         """
         return self._membership.brought_state
 

@@ -1,12 +1,12 @@
-"""The inputs of an application besides its notices: the order of its callbacks, its timers, clocks and disks.
+"""Intercepts an application's inputs other than notices: the order of its callbacks, its timers, clocks and disks.
 
-An application is a function of these. While a journal is written, they pass through its recorder, and in a replay they
-come from its player. Both are an ``Inputs``, and both learn of callbacks and timers through the same hooks in the event
-loop, so they count alike. Without a journal there are no hooks.
+These inputs and the notices determine what an application does. While a journal is written, the inputs pass through a
+recorder. In a replay, they come from a player. Both implement ``Inputs``, and both learn of callbacks and timers
+through the same hooks in the event loop, so they number them alike. Without a journal there are no hooks.
 
 An event loop also runs code that a replay lacks: an embedded site, or the other nodes of a simulation. The context
-variable ``OWNER`` tells them apart. It is set in the task that opens the node, and asyncio passes it on to every task
-and callback that starts from there. It is None while a call is inside the site.
+variable ``OWNER`` distinguishes the application from such code. It is set in the task that opens the node, and asyncio
+passes it on to every task and callback that starts from there. It is None while a call is inside the site.
 
 Code of vsync that runs as part of an application reads the outside world through ``sampled`` and ``awaited``.
 """
@@ -25,7 +25,7 @@ Callback = Callable[..., object]
 
 
 class Inputs(Protocol):
-    """What records the inputs of one application, or plays them back."""
+    """The interface of an object that records one application's inputs in a journal file, or replays them from one."""
 
     is_replay: bool
     loop: asyncio.AbstractEventLoop
@@ -46,39 +46,54 @@ class Inputs(Protocol):
     def awaited(self, name: str, start: Callable[[], Awaitable[T]], default: T) -> Awaitable[T]: ...
 
     def note_read(self, entry: str, query: bytes, reply: bytes) -> None:
-        """A member has answered a read from its own replica. A replay shows that like a call."""
+        """Record that a member has answered a read from its own replica. A replay shows the read like a call."""
 
     def note_return(self, caller: Address, number: int) -> None:
-        """The call that has sent this request returns. Its replies do not show when, since it may need any number."""
+        """Record the moment at which a call to a service returns. ``caller`` and ``number`` identify its request.
+
+        The recorded replies do not show this moment, because a call may wait for any number of replies.
+        """
 
 
 OWNER: Final = ContextVar[Inputs | None]("journal", default=None)
-"""The inputs of the application that the running code belongs to, if it has a journal."""
+"""The recorder or player of the application to which the running code belongs. It is None without a journal."""
 
 
 def current_inputs() -> Inputs | None:
-    """Return the ``OWNER``. A thread inherits the variable too, but an event loop in it is another application."""
+    """Return the object that records or replays the inputs of the running application, or None if there is none.
+
+    A thread inherits the context variable ``OWNER``. But an event loop in that thread is another application, and gets
+    None.
+    """
     owner = OWNER.get()
     return owner if owner is not None and owner.loop is asyncio._get_running_loop() else None
 
 
 def sampled(name: str, read: Callable[[], T], default: T) -> T:
-    """Return ``read()``. A replay does not call it, and returns what it returned in the recorded run.
+    """Read a value from the outside world by calling ``read``, in a way that can be recorded and replayed.
 
-    ``name`` identifies the value in the journal. ``default`` gives its type, and is returned if the journal lacks it.
+    A replay does not call ``read``, and returns the recorded value. ``name`` identifies the value in the journal.
+    ``default`` gives the value's type, and is returned if the journal lacks the value.
     """
     owner = current_inputs()
     return read() if owner is None else owner.sampled(name, read, default)
 
 
 def awaited(name: str, start: Callable[[], Awaitable[T]], default: T) -> Awaitable[T]:
-    """Like ``sampled``, for work that takes time. In a replay it ends at the same point among the other inputs."""
+    """Await outside work, such as a disk write, in a way that can be recorded and replayed.
+
+    ``start`` begins the work. In a replay, the recorded result arrives at the same point among the other inputs.
+    ``name`` identifies the work in the journal, and ``default`` gives the type of its result.
+    """
     owner = current_inputs()
     return start() if owner is None else owner.awaited(name, start, default)
 
 
 def note_return(caller: Address, number: int) -> None:
-    """Let the journal, if there is one, note that the call that has sent this request returns."""
+    """Record in the journal, if one is being written, that a call to a service returns now.
+
+    ``caller`` and ``number`` identify the call's request.
+    """
     if owner := current_inputs():
         owner.note_return(caller, number)
 
@@ -90,15 +105,16 @@ def is_replay() -> bool:
 
 
 def closes_generator(coroutine: object) -> bool:
-    """Whether the event loop runs this for an async generator that the garbage collector has found unfinished."""
+    """Return whether a coroutine is asyncio's cleanup of an unfinished async generator that was garbage-collected."""
     return type(coroutine).__name__ == "async_generator_athrow"
 
 
 class LoopHooks:
-    """Methods that replace those of one event loop, and pass what belongs to an application to its ``Inputs``.
+    """Replaces the clock and the scheduling methods of an event loop, in order to record or replay an application.
 
-    Their parameters have asyncio's names, since callers may pass them as keywords. The attributes whose names begin
-    with ``plain`` are the loop's own methods.
+    Calls from an application with a journal go to that application's ``Inputs``. All other calls go to the loop's
+    original methods, whose names here begin with ``plain``. The parameters have asyncio's names, since callers may pass
+    them as keywords.
     """
 
     NAMES: Final = ("time", "call_soon", "call_at", "call_later", "create_task")
@@ -113,7 +129,10 @@ class LoopHooks:
 
     @classmethod
     def acquire(cls) -> LoopHooks:
-        """Return the hooks of the running loop. They stay installed until each caller has called ``release``."""
+        """Install the hooks in the running event loop if necessary, and return them.
+
+        They stay installed until each caller has called ``release``.
+        """
         loop = asyncio.get_running_loop()
         if (hooks := vars(loop).get("_vsync_hooks")) is None:
             hooks = cls(loop)
@@ -122,7 +141,7 @@ class LoopHooks:
         return hooks
 
     def release(self) -> None:
-        """Undo one ``acquire``."""
+        """Undo one ``acquire``, and restore the event loop's original methods if no user of the hooks is left."""
         self._users -= 1
         if not self._users:
             for name in (*self.NAMES, "_vsync_hooks"):
@@ -130,7 +149,10 @@ class LoopHooks:
             vars(self.loop).update(self._replaced)
 
     def plain_call_at(self, when: float, callback: Callback, *arguments: Any, context: Context) -> asyncio.TimerHandle:
-        """Set a timer of the loop itself. uvloop does that through ``call_later``, which must not see it again."""
+        """Set a timer with the event loop's original ``call_at``, without recording it.
+
+        uvloop implements ``call_at`` through ``call_later``, so the hook for ``call_later`` is disabled meanwhile.
+        """
         self._is_passing = True
         try:
             timer: asyncio.TimerHandle = self._plain_call_at(when, callback, *arguments, context=context)

@@ -1,4 +1,4 @@
-"""Joining and leaving: a process retries until it has the state, and serves its own joiners before it leaves.
+"""Joins and leaves groups. A joiner retries until it has the state, and a donor finishes sending before it leaves.
 
 A retry is for a donor that has failed, or for a passing fault. If the attempts keep failing in the same way, the join
 raises instead: a ``load`` that is too slow would otherwise be interrupted and begun again for ever.
@@ -40,17 +40,20 @@ RETRY_SECONDS: Final = 0.2
 RETRY_SECONDS_MAX: Final = 2
 """The first and the longest delay before a joiner whose donor is gone tries again."""
 LEAVE_SECONDS: Final = 5
-"""How long the end of a block waits for the leave, which then continues in the background."""
+"""How long the end of an ``async with`` block waits for the leave, which then continues in the background."""
 STALLED_LOADS_MAX: Final = 3
 """A join raises after so many attempts in a row have failed because ``load`` stalled."""
 PAUSE_PER_STALL: Final = 2
-"""After such an attempt, the next one waits for so many times ``unread_seconds_max``."""
+"""The pause before the next join after a stalled ``load``, as a multiple of ``unread_seconds_max``."""
 FAILED_TRANSFERS_MAX: Final = 10
 """A join raises after so many transfers from one donor have failed, for whatever reason."""
 
 
 class StalledLoads(Counter[str]):
-    """By group: the attempts in a row whose ``load`` has stalled. The node counts them, as each may end its process."""
+    """Counts, for each group, the consecutive attempts to join in which the state's ``load`` has stalled.
+
+    The counts belong to the node and not to a process, because each stall may get the process excluded.
+    """
 
     method, remedy = "load()", "Load it in chunks"
 
@@ -59,7 +62,10 @@ class StalledLoads(Counter[str]):
         self._stalled_at: dict[str, float] = {}
 
     async def pause(self, process: Process, group: str, log: Log) -> None:
-        """Wait if the last attempt has stalled, but only while the group can work without this process."""
+        """Delay the next join of a group if the last attempt stalled, so that the healthy members can work meanwhile.
+
+        The pause ends early if the group cannot work without this process.
+        """
         if not self._stalled_at or group not in self._stalled_at:  # a name that is invalid may have no hash
             return
         time = asyncio.get_running_loop().time
@@ -71,7 +77,10 @@ class StalledLoads(Counter[str]):
         self._stalled_at.pop(group, None)
 
     def note(self, group: str, seconds: float) -> None:
-        """Count an attempt. Raise ``Refused`` if it was the last."""
+        """Count an attempt to join that stalled for ``seconds``.
+
+        Raise ``Refused`` after ``STALLED_LOADS_MAX`` in a row.
+        """
         self._stalled_at[group] = asyncio.get_running_loop().time()
         self[group] += 1
         if self[group] >= STALLED_LOADS_MAX:
@@ -84,7 +93,7 @@ class StalledLoads(Counter[str]):
 
 
 class StalledCheckpoints(StalledLoads):
-    """The same for the checkpoint that a member of a logged service takes after each join."""
+    """Counts the consecutive stalls of the checkpoint that a member of a logged service takes after each join."""
 
     method, remedy = "checkpoint()", "Return a Snapshot, or smaller chunks"
 
@@ -97,9 +106,10 @@ async def join(
     log: Log,
     stalls: StalledLoads | None = None,
 ) -> Membership:
-    """Wait until the process is a member and has the group's state. On failure or cancellation, it leaves again.
+    """Join a group, load its state, and return the membership.
 
-    Raises ``Refused``, ``StateLost``, ``Excluded``, or whatever the state's ``load`` raises.
+    If the join fails or is cancelled, the process leaves the group again. Raises ``Refused``, ``StateLost``,
+    ``Excluded``, or whatever the state's ``load`` raises.
     """
     validated(call)
     checked_decoder_of(messages, "the messages")
@@ -127,7 +137,10 @@ async def join(
 
 @contextlib.asynccontextmanager
 async def member(process: Process, membership: Membership) -> AsyncIterator[Group]:
-    """Stay a member during the block. Its end waits for outgoing state transfers, and for the leave."""
+    """Yield the ``Group`` of a membership, and leave the group when the ``async with`` block ends.
+
+    Before leaving, this waits for the state transfers that the member is sending.
+    """
     try:
         await process.until(lambda: membership.view)
         process.groups[membership] = group = Group(process, membership)
@@ -145,11 +158,14 @@ async def member(process: Process, membership: Membership) -> AsyncIterator[Grou
 async def _join_until_loaded(
     process: Process, call: calls.Join, state: Transferable | None, messages: Any, log: Log, stalls: StalledLoads
 ) -> Membership:
-    """Retry the join. A failed attempt leaves the group; if all members do so, the group and its state are lost.
+    """Try to join a group until the state has been loaded, and return the membership.
+
+    After a failed attempt, the process leaves the group. If all members do so, the group and its state are lost.
 
     Spec: StateStream!Break, StateStream!GiveUp, StateStream!Rejoin.
     """
-    lineage = ""  # of the state that the first attempt was for
+    # Identifies the state that the first attempt asked for; the group's lineage changes if that state is lost.
+    lineage = ""
     random = Random(str(process.address))  # jitter, so that two joiners do not keep choosing each other as donor
     failures = Counter[Address | None]()  # by donor
     for attempt in count(1):
@@ -184,7 +200,11 @@ async def _join_until_loaded(
 
 
 def _was_added(process: Process, group: str) -> bool:
-    """Whether a member's ``add`` has overtaken the join. That membership belongs to ``Node.added``, and must stay."""
+    """Return whether the process is in the group because a member added it with ``Group.add``.
+
+    That can happen while the process's own join is pending. The membership then belongs to ``Node.added``, so the
+    failed join must not end it.
+    """
     return group in process.memberships and process.memberships[group].was_added
 
 
@@ -196,7 +216,10 @@ async def _can_work(process: Process, group: str) -> bool:
 
 
 async def _load(process: Process, membership: Membership, state: Transferable | None, stalls: StalledLoads) -> None:
-    """Load the state, and count the attempt if it fails after a stall."""
+    """Load the group's state into ``state``.
+
+    If the load stalls and the attempt then fails, count that in ``stalls``.
+    """
 
     def has_stalled() -> bool:
         return membership.stall_seconds >= unread_ticks_max(process.settings) - 1  # the first tick may come at once
@@ -214,12 +237,16 @@ async def _load(process: Process, membership: Membership, state: Transferable | 
 
 
 def _accept_loss(call: calls.Join, membership: Membership, state: Transferable | None, log: Log) -> None:
-    """Handle the loss of the requested state: raise ``StateLost`` unless the process accepts a new one."""
+    """Let a join continue although the group's state was lost during the join, or raise if it cannot.
+
+    Raises ``StateLost`` if the join has ``create=False``. Raises ``StateIncomplete`` if the joiner's own state is
+    partly overwritten, and no member has another state to send.
+    """
     if not call.create:
         raise StateLost(state_lost(call.group))
     if state and state.is_partial and membership.brought_state:
         raise StateIncomplete(f"the state of {call.group!r} was lost while it was loading: join again with a new one")
-    if not call.group.startswith(LOBBY):  # which has no data
+    if not call.group.startswith(LOBBY):  # a lobby, where members wait to restart a service, has no data to lose
         log.warning("group state lost; continuing with a new state", group=call.group)
 
 

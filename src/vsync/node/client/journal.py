@@ -38,8 +38,11 @@ from vsync.types import Address
 from vsync.version import __version__
 
 CLOCK_SECONDS: Final = 0.001
-"""Between two inputs, the application's clock advances in ticks of this length. It is read for each message, and every
-reading that differs from the last one has to be written."""
+"""The resolution of the application's clock between two inputs, while a journal is written.
+
+The clock is read for each message, and every reading that differs from the last one has to be written. A coarse clock
+thus saves entries.
+"""
 
 T = TypeVar("T")
 
@@ -50,14 +53,17 @@ class _JournalFile(AppendFile):
 
 
 class Recorder:
-    """The ``Inputs`` of an application with a journal. Unless it ``is_open``, it only passes them on."""
+    """Writes the inputs of an application to a journal file, so that the run can be replayed.
+
+    Before ``open`` and after ``close``, inputs pass through without being recorded.
+    """
 
     is_replay = False
     loop: asyncio.AbstractEventLoop
 
     def __init__(self, settings: Settings, conduct: Conduct) -> None:
         self.is_open = False
-        self.records_reads = False  # for a journal that is read without its program
+        self.records_reads = False  # whether to record local reads, for a journal that is inspected without its program
         self.spawns = count(1)
         self.path = path = Path(settings.journal)
         self._settings = settings
@@ -67,16 +73,16 @@ class Recorder:
         self._step = self._timers = 0
         self._site_calls = 0  # how often the application has called its site in this step
         self._within = 0  # which of these calls is running, if any
-        self._samples: dict[str, object] = {}  # the last value of each
-        self._readings: dict[str, int] = {}  # how often each was read in this step
-        self._clock_readings = 0  # the same for the clock, which is read for each message
+        self._samples: dict[str, object] = {}  # the last recorded value of each sample, by name
+        self._readings: dict[str, int] = {}  # how often each sample was read in this step
+        self._clock_readings = 0  # how often the clock was read in this step; counted apart, as each message reads it
         self._awaited: Counter[str] = Counter()
         self._clock_due = 0.0  # from this time on, a reading of the clock gives a new value
-        self._cancellations = 0  # those of the main task that are recorded, and not withdrawn
+        self._cancellations = 0  # the recorded cancellations of the main task that are still pending
         self._disturbed_step = -1
 
     def open(self, about: calls.About) -> None:
-        """Begin the file. The running task, and all that it starts, is the application."""
+        """Begin the journal file, and record the current task and everything that it starts from now on."""
         self._hooks = hooks = LoopHooks.acquire()
         task = asyncio.current_task()
         assert task is not None
@@ -93,7 +99,7 @@ class Recorder:
         self.write(entries.Opened(__version__, python, settings, about, self._began, date, self._conduct.restart))
 
     def close(self) -> None:
-        """End the file."""
+        """Write the journal's last entry, close the file, and stop recording."""
         if not self.is_open:
             return
         by_application = OWNER.get() is self
@@ -105,7 +111,10 @@ class Recorder:
             OWNER.set(self._owner_before)
 
     def write(self, what: Any, spawn: int = 0) -> None:
-        """Write an entry now. If it waited in a buffer, a killed process could have acted on a value that is lost."""
+        """Write an entry to the journal file immediately.
+
+        With a buffer, a process could act on an input and be killed before that input reached the file.
+        """
         if self.is_open:
             entry = Entry(self._plain_time() - self._began, what, self._step, self._within, spawn)
             self._file.unwritten.append(framed(entry))
@@ -114,18 +123,21 @@ class Recorder:
     # -- Steps and timers -----------------------------------------------------------------------
 
     def call_soon(self, callback: Callback, arguments: tuple[Any, ...], context: Context) -> Any:
-        """Schedule a step."""
+        """Schedule a callback of the application, which is counted as one step of the journal when it runs."""
         if OWNER.get() is not self:
             self._note_disturbance()
         return self._hooks.plain_call_soon(self._run_step, callback, arguments, context=context)
 
     def call_at(self, when: float, callback: Callback, arguments: tuple[Any, ...], context: Context) -> Any:
-        """Set a timer. Its firing is an input."""
+        """Set a timer of the application, and record in the journal when it fires."""
         self._timers += 1
         return self._hooks.plain_call_at(when, self._fire, self._timers, when, callback, arguments, context=context)
 
     def create_task(self, coroutine: Any, options: dict[str, Any]) -> Any:
-        """Create a task, and record its hash. That decides in which order a ``TaskGroup`` cancels its tasks."""
+        """Create a task, and record its hash in the journal.
+
+        The hash decides in which order a ``TaskGroup`` cancels its tasks.
+        """
         if closes_generator(coroutine):
             self.write(entries.Collected())
         task = self._hooks.plain_create_task(coroutine, **options)
@@ -138,7 +150,8 @@ class Recorder:
         self._site_calls = self._clock_readings = 0
         self._readings.clear()
         callback(*arguments)
-        # A timeout withdraws its cancellation in a step. Unless that is seen, a SIGTERM after it would look like none.
+        # A timeout withdraws its cancellation during a step. Lower the count to match, or a later SIGTERM would not
+        # look like a new cancellation.
         self._cancellations = min(self._cancellations, self._task.cancelling())
 
     def _fire(self, number: int, when: float, callback: Callback, arguments: tuple[Any, ...]) -> None:
@@ -147,7 +160,7 @@ class Recorder:
         callback(*arguments)
 
     def _note_input(self) -> None:
-        """Note that the application is about to get an input."""
+        """Prepare for an input to the application: let the clock advance, and record any new cancellation first."""
         self._clock_due = 0.0  # a timer's callback must not read a time before that for which it was set
         self._note_cancellation()
 
@@ -158,7 +171,10 @@ class Recorder:
             self.write(entries.Cancelled(self._cancellations))
 
     def _note_disturbance(self) -> None:
-        """Other code schedules a step. A replay can repeat that only if it is a cancellation of the main task."""
+        """Record that code outside the application, such as a thread, has scheduled one of the application's callbacks.
+
+        A replay can reproduce this only if it is a cancellation of the main task.
+        """
         self._note_cancellation()
         if self._disturbed_step != self._step:
             self._disturbed_step = self._step
@@ -167,7 +183,7 @@ class Recorder:
     # -- Values ---------------------------------------------------------------------------------
 
     def time(self) -> float:
-        """Read the clock."""
+        """Return the time for the application, and record it in the journal if it has advanced."""
         now: float = self._plain_time()
         self._clock_readings += 1
         if now >= self._clock_due and now != self._clock:
@@ -176,7 +192,11 @@ class Recorder:
         return self._clock if self.is_open else now
 
     def sampled(self, name: str, read: Callable[[], T], default: T) -> T:
-        """Read a value, and record it if it has changed. A reading by other code than the application's counts as 0."""
+        """Return ``read()``, and record the value in the journal if it differs from the last value of this name.
+
+        The entry says which read within the current callback saw the change. A read from outside the application gets
+        the index 0.
+        """
         reading = 0
         if OWNER.get() is self:
             self._readings[name] = reading = self._readings.get(name, 0) + 1
@@ -191,18 +211,24 @@ class Recorder:
         return value
 
     def note_read(self, entry: str, query: bytes, reply: bytes) -> None:
-        """Record a read only on request: a replay has the same replica."""
+        """Record a member's read from its own replica, if ``records_reads`` is set.
+
+        By default reads are not recorded, because a replay has the same replica and computes the same reply.
+        """
         if self.records_reads:
             self.write(entries.Sample(READ, 0, (entry, query, reply)))
 
     def note_return(self, caller: Address, number: int) -> None:
-        """Record that a call returns."""
+        """Record that a call to a service returns now. ``caller`` and ``number`` identify the call's request."""
         self.write(entries.Sample(RETURN, 0, (str(caller), number)))
 
     # -- The site and the disk ------------------------------------------------------------------
 
     def call_site(self, function: Callable[[], object]) -> None:
-        """Call the site. Notices that it sends meanwhile are recorded as being within this call."""
+        """Run ``function``, which calls into the site, without recording the site's code as part of the application.
+
+        Notices that the site sends before ``function`` returns are recorded as having arrived during this call.
+        """
         within = self._within
         if OWNER.get() is self:
             self._within = self._site_calls = self._site_calls + 1
@@ -229,9 +255,12 @@ class Recorder:
     async def awaited(
         self, name: str, start: Callable[[], Awaitable[T]], default: T, *, summary: Callable[[T], object] | None = None
     ) -> T:
-        """Wait for the site or the disk, and record when and how that ends: with the result, or with its ``summary``.
+        """Await work of the site or the disk, and record in the journal when it ends and with what result or error.
 
-        The work runs in the calling task, but its callbacks are no steps, because a replay does not have them.
+        ``start`` begins the work. If ``summary`` is given, ``summary(result)`` is recorded in place of the result.
+
+        The work runs in the calling task. But its callbacks are not counted as the application's, because a replay does
+        not run them.
         """
         if OWNER.get() is not self or not self.is_open:
             return await start()
@@ -267,7 +296,7 @@ class Recorder:
 
 @types.coroutine
 def _watched(work: Awaitable[T], on_wait: Callable[[], None]) -> Generator[Any, Any, T]:
-    """Do what ``await work`` does, and call a function whenever that has to wait."""
+    """Await ``work``, and call ``on_wait`` each time that ``work`` suspends."""
     steps = work.__await__()
     advance: Callable[[], Any] = steps.__next__
     while True:
@@ -284,7 +313,10 @@ def _watched(work: Awaitable[T], on_wait: Callable[[], None]) -> Generator[Any, 
 
 
 class Journal:
-    """An ``Access`` that records everything that passes through another one. ``spawn`` is 0 for the node's own."""
+    """Wraps an application's access to its site, and records all calls and notices that pass through.
+
+    ``spawn`` is 0 for the node's own process, and otherwise numbers the process that ``Node.spawn`` created.
+    """
 
     def __init__(self, recorder: Recorder, access: calls.Access, spawn: int = 0) -> None:
         self._recorder, self._access, self._spawn = recorder, access, spawn
@@ -296,7 +328,10 @@ class Journal:
         return self._recorder.sampled(ABOUT, self._access.about, _NO_NODE)
 
     async def open(self) -> None:
-        """Open the access and start the file, or raise ``InputError``."""
+        """Open the access to the site, and begin the journal file.
+
+        Raise ``InputError`` if the file's folder is missing.
+        """
         if self._spawn:
             return await self._recorder.awaited("open", self._access.open, None)
         if not self._recorder.path.parent.is_dir():
@@ -305,7 +340,7 @@ class Journal:
         self._recorder.open(self._access.about())
 
     async def start(self, listener: calls.NoticeListener) -> calls.Line:
-        """Start a process."""
+        """Start a process at the site, and return a channel to it that records all calls and notices."""
         recording = _RecordingLine(self._recorder, listener, self._spawn)
         start = partial(self._access.start, recording)
         recording.line = await self._recorder.awaited("start", start, recording, summary=lambda line: calls.VERSION)
@@ -321,13 +356,16 @@ class Journal:
         await self._recorder.awaited(entries.STAY, self._access.stay_while_needed, None)
 
     async def close(self) -> None:
-        """Close the file first, so that a replay does not mistake the shutdown for an exclusion."""
+        """Close the journal file, and then the access to the site.
+
+        The file is closed first so that a replay does not mistake the shutdown for an exclusion.
+        """
         if not self._spawn:
             self._recorder.close()
         await self._recorder.awaited("close", self._access.close, None)
 
     def abort(self) -> None:
-        """Close the file, and stop at once."""
+        """Close the journal file, and stop the access to the site at once, as in a crash."""
         if not self._spawn:
             self._recorder.close()
         self._recorder.call_site(self._access.abort)
@@ -337,7 +375,7 @@ _NO_NODE: Final = calls.About(0, (), (), {})
 
 
 class _RecordingLine:
-    """Sits between a process and its site, as the ``Line`` of one and the ``NoticeListener`` of the other."""
+    """Forwards the calls of a process to its site and the site's notices to the process, and records both."""
 
     line: calls.Line
 

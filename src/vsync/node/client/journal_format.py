@@ -34,18 +34,24 @@ VERSION: Final = 3
 MAGIC: Final = b"vsync journal "
 HEAD: Final = b"vsync journal 3\n"
 CONTINUED: Final = b"vsync journal 3+"
-"""The head of each part but the first."""
+"""The header of each file of a rotated journal, except the first file."""
 FRAME_BYTES_MAX: Final = 1 << 28
 PIECE_BYTES: Final = 1 << 24
 
 CLOCK, ABOUT, TASK = "clock", "about", "task"
 """The names of the samples of the loop's clock, of the node's description, and of the hash of a new task."""
 READ: Final = "read"
-"""The name of a sample that only readers need: the entry, query and reply of a read from a member's own replica."""
+"""The name of the sample that records a read from a member's own replica: its entry, query and reply.
+
+Only tools that inspect a journal need it. A replay does not.
+"""
 RETURN: Final = "return"
-"""The same for the return of a call: the caller and the number of its request. Journals before 0.16.0 have none."""
+"""The name of the sample that records the return of a call to a service: the caller and the number of the request.
+
+Only tools that inspect a journal need it. Journals from before 0.16.0 have none.
+"""
 STAY: Final = "stay"
-"""The name of the work that ``vsync.run`` awaits once ``main`` has returned: it waits while others need the node."""
+"""The name under which a journal records ``stay_while_needed``, which ``vsync.run`` awaits after ``main`` returns."""
 
 ERRORS: Final[dict[str, type[BaseException]]] = {
     "cancelled": asyncio.CancelledError,
@@ -65,9 +71,10 @@ class _Tagged(Struct, frozen=True, omit_defaults=True, tag=str.lower):
 
 
 class Opened(_Tagged, frozen=True):
-    """The first entry. ``clock`` is the time of the event loop, and ``date`` the Unix time; None in a simulation.
+    """The first entry of a journal, which describes the node at the moment when it was opened.
 
-    ``restart`` is that argument of ``vsync.run``. Journals from before 0.14.0 lack it.
+    ``clock`` is the time of the event loop. ``date`` is the Unix time, or None in a simulation. ``restart`` is the
+    argument of ``vsync.run``, which journals from before 0.14.0 lack.
     """
 
     release: str
@@ -80,7 +87,11 @@ class Opened(_Tagged, frozen=True):
 
 
 class Sample(_Tagged, frozen=True):
-    """A value has changed, as the application saw at its ``reading`` of it in this step, counted from 1."""
+    """A journal entry: the application has read an outside value, such as the clock, and the value had changed.
+
+    ``name`` identifies the value. One callback may read the value several times, and ``reading`` says which of those
+    reads saw the change, counted from 1.
+    """
 
     name: str
     reading: int
@@ -95,9 +106,10 @@ class Fired(_Tagged, frozen=True):
 
 
 class Resumed(_Tagged, frozen=True):
-    """Awaited work has ended: the one with this ``number`` among those of its ``name``.
+    """A journal entry: outside work that the application awaited, such as a disk write, has ended.
 
-    ``result`` is encoded. With an ``error``, which is a key of ``ERRORS``, it is the message.
+    ``name`` is the kind of work, and ``number`` counts the work of that kind. ``result`` is the encoded result. If the
+    work failed, ``error`` is a key of ``ERRORS``, and ``result`` is the error's message.
     """
 
     name: str
@@ -117,9 +129,10 @@ class Collected(_Tagged, frozen=True):
 
 
 class Cancelled(_Tagged, frozen=True):
-    """The task that opened the node has this many pending ``cancellations``, which is more than before.
+    """A journal entry: the task that opened the node has been cancelled.
 
-    The application may have caused that itself, as a timeout does. Otherwise it came from outside, as with SIGTERM.
+    ``cancellations`` is the task's new count of pending cancellations. The application may have caused the cancellation
+    itself, as a timeout does. Otherwise it came from outside, as with SIGTERM.
     """
 
     cancellations: int
@@ -130,20 +143,24 @@ class Disturbed(_Tagged, frozen=True):
 
 
 class Closed(_Tagged, frozen=True):
-    """The last entry. The application has closed the node; or else it was stopped, as by a simulated crash."""
+    """The last entry of a journal.
+
+    ``by_application`` is true if the application closed the node, and false if the node was stopped from outside, as by
+    a simulated crash.
+    """
 
     by_application: bool
 
 
 class Entry(Struct, frozen=True, array_like=True, omit_defaults=True, gc=False):
-    """One frame.
+    """One record of a journal: an input or a call of the application, and the point in the run at which it occurred.
 
     Attributes:
         seconds: The time since the node was opened.
         what: What has happened.
-        step: How many steps had begun.
-        within: If it happened while the application was inside a call to its site: which of the step's calls that was,
-            counted from 1. For instance, an embedded site may deliver a multicast before ``submit`` returns.
+        step: How many steps (callbacks of the application) had begun.
+        within: The call to the site during which this happened, counted from 1 within the step, or 0 outside any call.
+            For instance, an embedded site may deliver a multicast before ``submit`` returns.
         spawn: For a call or a notice: 0, or the number of the ``Node.spawn`` whose process it concerns.
     """
 
@@ -170,7 +187,7 @@ def redacted(call: calls.Call) -> calls.Call:
 
 
 def head_of(path: Path) -> bytes:
-    """Return the head of a journal or of a further part; nothing if this is another file, or cannot be read."""
+    """Return the header line of a journal file. Return empty bytes if the file is not a journal, or cannot be read."""
     refused: tuple[type[BaseException], ...] = (InputError, *unreadable())
     try:
         if not path.is_file():  # reading a pipe would take its first bytes away
@@ -183,9 +200,11 @@ def head_of(path: Path) -> bytes:
 
 
 def entries_of(path: Path) -> Iterator[Entry]:
-    """Read a journal and its further parts, plain or compressed, up to the last complete frame.
+    """Yield the entries of a journal, up to the last one that was completely written.
 
-    The pieces of a result are joined. Raise ``InputError`` for another file, or if a part is missing.
+    The journal may be compressed, or rotated into several files. A large result that was stored as several ``Piece``
+    entries is yielded as one entry. Raises ``InputError`` if the file is not a journal, or if a rotated file is
+    missing.
     """
     pieces: list[bytes] = []
     for entry in _frames_of(path):

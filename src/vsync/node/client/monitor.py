@@ -1,4 +1,4 @@
-"""A monitor: the stream of those who join, leave or fail, in a group or among the sites.
+"""Monitors: streams that report the joins, leaves and failures in a group, or among the sites.
 
 Paper: Birman and Joseph 1987, sections 3.2 and 3.7.
 """
@@ -17,7 +17,11 @@ from vsync.types import Address
 
 
 class Monitor:
-    """The changes since the ``first`` members. They end with the group: a later one of its name is another group."""
+    """An async iterator over the joins, leaves and failures in a group, or among the sites.
+
+    ``first`` holds the members at the moment when monitoring began. Iteration ends when the group's last member is
+    gone, because a later group of the same name is a different group.
+    """
 
     def __init__(self, events: Stream[Any], first: tuple[Address, ...]) -> None:
         self.first = first
@@ -38,7 +42,10 @@ class Monitor:
 
 @contextlib.asynccontextmanager
 async def monitored(process: Process, name: str | None) -> AsyncIterator[Monitor]:
-    """Monitor a group, or the sites, during a block. Raises ``Refused`` or ``Excluded``."""
+    """Yield a ``Monitor`` of the named group for the duration of an ``async with`` block.
+
+    If ``name`` is None, the sites are monitored. Raises ``Refused`` or ``Excluded``.
+    """
     id = process.send(calls.Monitor(name))
     process.monitors[id] = Stream()
     try:

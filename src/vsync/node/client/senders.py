@@ -1,7 +1,8 @@
-"""The tasks of a process that wait under backpressure, in one queue for each list of destinations.
+"""Queues the tasks of a process that wait under backpressure. There is one queue for each list of destinations.
 
-How many of them fit is not known before they have sent. So only the first is woken, and each one that proceeds wakes
-two more. One that finds no capacity keeps its place. The work is thus proportional to the number of multicasts.
+It is not known in advance how many of the waiting tasks will be able to send. So only the first task is woken, and each
+task that proceeds wakes two more. A task that finds no capacity keeps its position in the queue. The work is thus
+proportional to the number of multicasts.
 """
 
 from __future__ import annotations
@@ -18,18 +19,25 @@ To = tuple[Address | None, ...]
 
 
 class Senders:
-    """A task proceeds when it ``may_send``, or is among the ``deadlocked``. Call ``wake`` when these may change."""
+    """The queues of the tasks that wait to multicast because of backpressure.
+
+    A task proceeds when ``may_send`` returns true for its destinations. It also proceeds if it is among the tasks that
+    ``deadlocked`` returns, which would otherwise wait for ever. Call ``wake`` whenever either result may have changed.
+    """
 
     def __init__(self, may_send: Callable[[To], bool], deadlocked: Callable[[], Collection[object]]) -> None:
         self.tasks: dict[object, asyncio.Future[None]] = {}
         self._may_send, self._deadlocked = may_send, deadlocked
-        self._asleep: dict[To, SortedDict] = {}  # their futures, by ticket
+        self._asleep: dict[To, SortedDict] = {}  # the futures of the waiting tasks, in order of arrival
         self._tickets = count()
         self._will_wake = False
         self._loop = asyncio.get_running_loop()
 
     async def wait(self, to: To) -> None:
-        """Yield to the event loop, and wait until the current task may proceed."""
+        """Wait until the current task may multicast to these destinations, or is deadlocked.
+
+        This always yields once.
+        """
         task, ticket = asyncio.current_task(), next(self._tickets)
         if not self._will_wake:
             self._will_wake = True
@@ -49,7 +57,7 @@ class Senders:
                 self._wake_first(to, 2)
 
     def wake(self) -> None:
-        """Wake the first task of each queue that may send, and the deadlocked ones."""
+        """Wake the first task of each queue whose destinations have capacity, and all tasks that are deadlocked."""
         self._will_wake = False
         if self._asleep:
             for to in list(self._asleep):

@@ -1,4 +1,4 @@
-"""The state of a group within a process: saving, loading, and the two ends of its stream.
+"""Saves and loads the state of a group, and implements the donor's and the joiner's end of a state transfer.
 
 Chunks of any size are split and packed into pieces of about ``PIECE_BYTES``. Both ends yield to the event loop after
 each piece, and hold no more of the state than the stream's window and one chunk.
@@ -39,10 +39,13 @@ from vsync.traces.calls import StateDigest
 from vsync.types import Address
 
 CHUNK_BYTES: Final = 32
-"""What a chunk counts towards the size of a piece besides its own bytes."""
+"""The overhead in bytes that is counted for each chunk when a piece is filled."""
 PACKED: Final = b"\xc1vsync chunks, version 1\n"
-"""Precedes the array of the chunks of a ``save`` that is no generator, but has returned an iterator. A joiner cannot
-tell that from its own ``save`` without calling it, so the bytes have to say that ``load`` expects chunks."""
+"""The prefix of a state that is sent whole, but consists of an array of chunks.
+
+This form is used if ``save`` is not a generator function but returns an iterator. A joiner cannot detect that without
+calling its own ``save``, so the data has to say that ``load`` expects chunks.
+"""
 
 T = TypeVar("T")
 Chunks = AsyncGenerator[bytes, None]
@@ -58,7 +61,11 @@ class StateRecorder(Protocol):
 
 
 def _recorder_of(line: calls.Line) -> StateRecorder | None:
-    """Only the line to an embedded site can have one. A daemon records the pieces that pass its socket."""
+    """Return the object that records digests of this process's states for the setting ``steps``, or None.
+
+    Only the connection to an embedded site can have a recorder. A daemon itself records the states that pass its
+    socket.
+    """
     return getattr(line, "hand_over", None)
 
 
@@ -67,19 +74,23 @@ class TransferFailed(VsyncError):
 
 
 class Transferable:
-    """Adapts an application's ``State`` to both forms of transfer: whole, and in chunks if it ``has_chunks``.
+    """Adapts an application's ``State``, so that it can be saved and loaded either as one byte string or in chunks.
 
-    ``is_partial`` is true while a load has begun and not finished. Within a process, the groups whose state
-    ``takes_turns`` are read in one order.
+    Attributes:
+        has_chunks: Whether the application's ``save`` is a generator, which yields chunks.
+        is_partial: Whether a load has begun and not finished.
+        takes_turns: Whether the group's events are handled in one order with those of the process's other such groups.
     """
 
     takes_turns = False
-    on_load: Callable[[StateDigest], None] | None = None  # is told of the bytes that the application's ``load`` gets
+    # Called with a digest of the bytes that the application's ``load`` gets.
+    on_load: Callable[[StateDigest], None] | None = None
 
     def __init__(self, state: State, name: str) -> None:
         self.has_chunks = inspect.isgeneratorfunction(state.save) or inspect.isasyncgenfunction(state.save)
         self.is_partial = False
-        self.collects_chunks = self.has_chunks and not inspect.iscoroutinefunction(state.load)  # before ``load`` begins
+        # Whether all chunks are collected before the application's ``load`` is called.
+        self.collects_chunks = self.has_chunks and not inspect.iscoroutinefunction(state.load)
         self._state = state
         self._name = name
 
@@ -102,15 +113,18 @@ class Transferable:
                 yield as_bytes(chunk, f"save() of the state of {self._name!r}")
 
     def chunks_for(self, joiner: Address) -> Chunks:
-        """Like ``save_chunks``; but a subclass may leave out what this joiner has."""
+        """Return the chunks of the state to send to a joiner. A subclass may omit data that the joiner already has."""
         return self.save_chunks()
 
     def refusal_for(self, joiner: Address) -> bytes | None:
-        """Return what a joiner gets in place of the state, if it must not have that."""
+        """Return the data to send instead of the state to a joiner that must not get the state.
+
+        None allows the transfer.
+        """
         return None
 
     async def load_whole(self, data: bytes) -> None:
-        """Load these bytes. A state that expects chunks gets them as one chunk."""
+        """Load a state that was sent as one byte string. If the application's ``load`` expects chunks, it gets them."""
         if self.on_load:
             self.on_load(StateDigest(data, has_borders=False))
         if data.startswith(PACKED):
@@ -121,13 +135,19 @@ class Transferable:
             await resolved(self._state.load(data))
 
     async def load_chunks(self, chunks: AsyncIterator[bytes]) -> None:
-        """Load these chunks. A state that expects bytes gets them joined."""
+        """Load a state that was sent in chunks.
+
+        If the application's ``load`` expects bytes, the chunks are concatenated.
+        """
         await (
             feed_chunks(self._state.load, chunks) if self.has_chunks else self.load_whole(await concatenated(chunks))
         )
 
     def confirmation(self) -> Confirm:
-        """Return a function that waits until the current state is known to be valid. The last piece waits for it."""
+        """Return an async function that waits until the state, as it is now, is known to be valid.
+
+        A donor awaits that function before it sends the last piece of the state. By default it returns at once.
+        """
         return partial(resolved, None)
 
 
@@ -148,7 +168,10 @@ async def resolved(result: Any) -> Any:
 
 
 async def feed_chunks(load: Callable[[Any], object], chunks: AsyncIterator[bytes]) -> None:
-    """Call ``load`` with chunks: an ``async`` function gets the iterator, and a plain one a list."""
+    """Pass the chunks of a state to ``load``.
+
+    An ``async`` function gets an async iterator, and a plain function gets a list.
+    """
     await resolved(load(chunks if inspect.iscoroutinefunction(load) else [chunk async for chunk in chunks]))
 
 
@@ -195,7 +218,10 @@ def as_bytes(data: object, source: str) -> bytes:
 
 
 def _time_slice() -> tuple[Callable[[], float], float]:
-    """Return the clock, and the time at which to yield. Without an event loop, that time never comes."""
+    """Return a clock function, and the time on that clock at which the caller should next yield to the event loop.
+
+    If no event loop is running, the returned clock never reaches that time.
+    """
     try:
         time = clock()
     except RuntimeError:
@@ -204,7 +230,7 @@ def _time_slice() -> tuple[Callable[[], float], float]:
 
 
 class Sender:
-    """The donor's end of the stream for one joiner. Once the stream is over, writes are dropped."""
+    """The donor's end of a state transfer to one joiner. After the transfer has ended, further data is discarded."""
 
     def __init__(self, group: str, view: int, joiner: Address, line: calls.Line) -> None:
         self.is_over = self.is_waiting = False
@@ -219,17 +245,20 @@ class Sender:
         self._waiters = Waiters()
 
     def demanded(self, demand: calls.Demand) -> None:
-        """Handle the joiner's next demand."""
+        """Record how many pieces of the state the joiner now accepts. A demand for 0 pieces ends the transfer."""
         self._demand, self.is_over = demand, not demand.pieces
         self._waiters.wake()
 
     async def wants_chunks(self) -> bool:
-        """Wait for the joiner, and return whether it is still waiting and can load chunks."""
+        """Wait for the joiner's first request, and return whether it still wants the state and can load chunks."""
         await self._until(lambda: self._demand)
         return self._demand is not None and self._demand.chunks and not self.is_over
 
     async def write(self, chunks: Chunks, on_chunk: Callable[[], None]) -> None:
-        """Send these chunks, except for the last piece."""
+        """Pack the chunks of a state into pieces, and send the full pieces to the joiner.
+
+        ``finish`` sends the last piece. ``on_chunk`` is called for each chunk, to report progress.
+        """
         time, yield_at = _time_slice()
         async with contextlib.aclosing(chunks):
             async for chunk in chunks:
@@ -248,7 +277,11 @@ class Sender:
                     yield_at = time() + YIELD_AFTER_SECONDS
 
     async def finish(self, confirm: Confirm, whole: bytes | None = None) -> None:
-        """Send the ``whole`` state if given, and then the last piece. Return when the joiner's node has everything."""
+        """Send the last piece of the state, and wait until the transfer has ended.
+
+        If ``whole`` is given, it is the entire state, and is sent first. The last piece is held back until
+        ``confirm()`` has shown that the state is valid.
+        """
         if self._recorder and not self.is_over:
             self._recorder.saved(*self._key, self._digest if whole is None else StateDigest(whole))
         if whole is not None:
@@ -259,7 +292,7 @@ class Sender:
         await self._until(lambda: False)
 
     def fail(self) -> None:
-        """End the stream before its last piece."""
+        """Abort the transfer, so that the joiner has to ask for the state again."""
         self._line.submit(calls.Give(*self._key, None))
 
     async def _cut(self, chunk: bytes) -> None:
@@ -291,11 +324,14 @@ class Sender:
 
 
 class Receiver:
-    """The joiner's end of a stream. ``on_chunk`` is called for each chunk that is loaded."""
+    """The joiner's end of a state transfer.
+
+    ``on_chunk`` is called for each chunk that is loaded, to report progress.
+    """
 
     def __init__(self, group: str, line: calls.Line, on_chunk: Callable[[], None]) -> None:
         self._on_chunk = on_chunk
-        self._interruption: asyncio.Timeout | None = None  # of a ``load`` that runs
+        self._interruption: asyncio.Timeout | None = None  # interrupts the running ``load`` if the transfer fails
         self.is_waiting = False
         self._group = group
         self._line = line
@@ -305,7 +341,7 @@ class Receiver:
         self._recorder, self._digest = _recorder_of(line), StateDigest()
         self.stall_seconds = 0.0  # the longest time that ``load`` has spent on one chunk
         self._time = clock()
-        self._chunk_began = math.inf  # when it got the chunk on which it works
+        self._chunk_began = math.inf  # when ``load`` was given its current chunk
         self._waiters = Waiters()
 
     def received(self, piece: calls.Piece | None) -> None:
@@ -319,7 +355,10 @@ class Receiver:
         self._waiters.wake()
 
     async def load(self, state: Transferable) -> None:
-        """Load the stream into a state. Raise ``TransferFailed``, or whatever the state's ``load`` raises."""
+        """Load the incoming pieces into ``state``.
+
+        Raise ``TransferFailed``, or whatever the state's ``load`` raises.
+        """
         await self._wait_for_piece()
         state.on_load = partial(self._recorder.loaded, self._group) if self._recorder else None
         async with contextlib.aclosing(self._chunks()) as chunks:

@@ -35,7 +35,10 @@ class StrayCancellation(RuntimeError):
 
 
 def call(function: Callable[..., T], *arguments: object) -> T:
-    """Call a function of the application. No task can be cancelled meanwhile, so each ``CancelledError`` is stray."""
+    """Call a synchronous function of the application, and turn a ``CancelledError`` from it into ``StrayCancellation``.
+
+    No task can be cancelled during a synchronous call, so such an error is never a real cancellation.
+    """
     try:
         return function(*arguments)
     except asyncio.CancelledError as error:
@@ -43,7 +46,11 @@ def call(function: Callable[..., T], *arguments: object) -> T:
 
 
 def synchronous(function: F, *, may_start_work: bool = False) -> F:
-    """Return a callback that goes through ``call_synchronously``. Raises ``Refused`` if it is plainly ``async``."""
+    """Wrap a callback of the application so that it raises ``Refused`` if it returns something that must be awaited.
+
+    An ``async def`` function is refused immediately. With ``may_start_work``, the callback may return a task or a
+    future.
+    """
     if inspect.iscoroutinefunction(function):
         name = getattr(function, "__name__", function)
         raise Refused(f"{name} is async, but must finish before the next event: write a plain def")
@@ -51,11 +58,12 @@ def synchronous(function: F, *, may_start_work: bool = False) -> F:
 
 
 def call_synchronously(function: Callable[..., T], *arguments: object, may_start_work: bool = False) -> T:
-    """Call a callback, and return its result; or raise ``Refused`` if that has yet to be awaited.
+    """Call a callback of the application, and return its result. Raise ``Refused`` if the result must be awaited.
 
-    One whose result is not needed ``may_start_work``, and return the task or the future: that runs by itself.
+    Pass ``may_start_work=True`` if the result is not needed. The callback may then return a task or a future, which
+    runs by itself.
     """
-    try:  # as in ``call``, to spare each update a function call
+    try:  # inlines ``call``, which saves a function call for each update
         result = function(*arguments)
     except asyncio.CancelledError as error:
         raise StrayCancellation(_STRAY) from error
@@ -65,7 +73,7 @@ def call_synchronously(function: Callable[..., T], *arguments: object, may_start
 
 
 def finished(result: T) -> T:
-    """Return the result of a callback, or raise ``Refused`` if it only stands for one that comes later."""
+    """Return a callback's result unchanged. Raise ``Refused`` if it is an awaitable, a future or an async generator."""
     if inspect.iscoroutine(result):
         result.close()
     if inspect.isawaitable(result) or isinstance(result, concurrent.futures.Future | AsyncGenerator):

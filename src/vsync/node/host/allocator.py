@@ -14,5 +14,9 @@ KEPT_BYTES: Final = 1 << 24
 
 @cache
 def keep_free_buffers() -> None:
-    """Free one large block, whose pages are never touched. Other allocators, and a tuned glibc, take no notice."""
+    """Make glibc retain freed buffers for reuse, instead of returning them to the kernel.
+
+    This allocates and frees one large block, without touching its pages, which raises glibc's threshold. It has no
+    effect with other allocators, or if glibc has been tuned.
+    """
     bytes(KEPT_BYTES // 2)

@@ -1,4 +1,4 @@
-"""What a forked child must not keep of a node.
+"""Keeps a forked child from holding on to a node's sockets, files and signal handlers.
 
 A child has a copy of each descriptor, and a socket stays open until its last copy is closed. An idle worker of a
 process pool would therefore keep a dead node's connections open, its port in use and its data directory locked. And a
@@ -24,7 +24,7 @@ _SIGNALS: Final[set[signal.Signals]] = set()
 
 
 class PrivateDescriptor:
-    """An open file or directory, which forked children will not have."""
+    """A file descriptor for a file or directory, which a forked child does not keep open."""
 
     forks = 0
 
@@ -34,7 +34,8 @@ class PrivateDescriptor:
         while self._number < 0:
             before = PrivateDescriptor.forks
             self._number = os.open(path, flags)
-            if PrivateDescriptor.forks != before:  # by another thread, whose child does not know the number
+            # Another thread has forked meanwhile, and its child kept this descriptor; open a new one.
+            if PrivateDescriptor.forks != before:
                 self.close()
 
     def fileno(self) -> int:
@@ -49,14 +50,18 @@ class PrivateDescriptor:
 
 
 def close_on_fork(end: socket.socket) -> socket.socket:
-    """Return the socket, which forked children will not have."""
+    """Register a socket so that forked children do not keep it open, and return the socket."""
     _DESCRIPTORS.add(end)
     return end
 
 
 @contextlib.contextmanager
 def on_signals(handler: Callable[[], object], *numbers: signal.Signals) -> Iterator[None]:
-    """Let the running loop handle these signals, in this process only. Only the main thread can, and not on Windows."""
+    """Call ``handler`` in the running event loop when one of these signals arrives.
+
+    A child that is forked during the ``with`` block gets the default handlers back. This does nothing outside the main
+    thread, or on Windows.
+    """
     loop = asyncio.get_running_loop()
     with contextlib.suppress(NotImplementedError, RuntimeError, ValueError):
         for number in numbers:
@@ -69,7 +74,10 @@ def on_signals(handler: Callable[[], object], *numbers: signal.Signals) -> Itera
 
 
 def leak_on_fork(owner: object) -> None:
-    """Keep forked children from ever freeing this object, even when they exit: that would close what it owns."""
+    """Prevent forked children from ever freeing this object, even at exit.
+
+    Freeing the object would close the files that it owns, which the parent still uses.
+    """
     _LEAKED.add(owner)
 
 
@@ -78,7 +86,11 @@ def _count_fork() -> None:
 
 
 def _after_fork() -> None:
-    """Point the descriptors at the null device, so that the child's stale objects cannot close a reused number."""
+    """Release the node's descriptors and signal handlers in a newly forked child.
+
+    The descriptors are redirected to the null device rather than closed. Otherwise a stale socket object in the child
+    could later close a descriptor whose number has been reused.
+    """
     if descriptors := [end.fileno() for end in _DESCRIPTORS if end.fileno() >= 0]:
         null = os.open(os.devnull, os.O_RDWR)
         for descriptor in descriptors:

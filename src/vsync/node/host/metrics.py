@@ -45,7 +45,7 @@ GAUGES: Final = {
 LABELLED_GAUGES: Final = {
     "sick_member": "1 for each of the sick members, with the labels service, node and cause.",
 }
-"""The same for the gauges that have a sample for each of several things."""
+"""The help text of each gauge that has labels, by its name without the prefix ``vsync_``."""
 
 COUNTERS: Final = {
     "multicasts": "Messages that the processes of this node have multicast.",
@@ -54,7 +54,10 @@ COUNTERS: Final = {
     "views": "Views of the cluster that this node has installed.",
     "exclusions": "Exclusions of this node, or of one of its processes. Those by node.kill do not count.",
 }
-"""The same for each counter. Counters begin at 0 when the node starts."""
+"""The help text of each counter, by its name without the prefix ``vsync_``.
+
+Counters begin at 0 when the node starts.
+"""
 
 HISTOGRAMS: Final = {
     "multicast_seconds": (
@@ -64,7 +67,7 @@ HISTOGRAMS: Final = {
     "loop_lag_seconds": "How late the event loop ran a timer; one sample a second.",
     "disk_seconds": "Writing the votes of this node to its data directory, with the sync.",
 }
-"""The same for each histogram of latencies."""
+"""The help text of each histogram of latencies, by its name without the prefix ``vsync_``."""
 BUCKETS: Final = (0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0)
 """The upper bounds of the buckets, in seconds. A last bucket has the rest."""
 
@@ -135,7 +138,8 @@ def http_response(
 class HttpResponder(asyncio.Protocol):
     """Answers one HTTP request with the status code, content type and body that ``respond`` returns for it.
 
-    All responders of a port share ``connected``. The oldest gives way, so that idle connections cannot fail a probe.
+    ``connected`` is the list of open connections, which all responders of a port share. If there are too many, the
+    oldest is closed, so that idle connections cannot make a health probe fail.
     """
 
     def __init__(self, respond: Callable[[bytes], tuple[str, str, str]], connected: list[asyncio.Transport]) -> None:

@@ -13,9 +13,9 @@ POLL_SECONDS: Final = 0.2
 
 
 async def keep_reporting(waits_for: Callable[[], str]) -> None:
-    """Report what the node waits for, and that it has started once it waits for nothing.
+    """Keep reporting to systemd what the node is waiting for, and report readiness once it waits for nothing.
 
-    A report that cannot be sent, as when many units start at once and fill the manager's socket, is tried again.
+    A report that cannot be sent is tried again. That happens when many units start at once and fill systemd's socket.
     """
     reported = None
     while os.environ.get("NOTIFY_SOCKET"):

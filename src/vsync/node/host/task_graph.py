@@ -1,7 +1,7 @@
-"""Which tasks of an event loop await another one, and which cannot continue before that has ended.
+"""Finds the asyncio tasks that await a given task, so that deadlocks between tasks can be detected.
 
 It reads private fields of asyncio, and ``tests/cases/tools/locking/test_task_graph.py`` fails if they change.
-Where it does not understand a wait, it finds nobody: a deadlock is then missed, but none is invented.
+A kind of wait that it does not recognize is ignored. So a deadlock can be missed, but a false one is never reported.
 
 From Python 3.14 on, asyncio's call graph says which tasks await a future. That alone is not enough, because it lists a
 task from the moment at which it calls ``gather`` or ``TaskGroup.create_task``. The task may still be running, and
@@ -20,17 +20,19 @@ Future = asyncio.Future[Any]
 
 
 def held_up_by(task: Future) -> list[Future]:
-    """Return the tasks and other futures that cannot end before this task, unless they are cancelled or another fails.
+    """Return the tasks and other futures that are blocked until ``task`` ends.
 
-    They await it directly, or through ``gather``, ``wait_for``, ``wait``, ``shield`` or the end of a ``TaskGroup``.
+    They await ``task`` directly, or through ``gather``, ``wait_for``, ``wait``, ``shield`` or the end of a
+    ``TaskGroup``. Only a cancellation, or the failure of another task, could unblock them earlier.
     """
     return _waiting_for(task, only_held_up=True)
 
 
 def tasks_awaiting(task: Future) -> list[asyncio.Task[Any]]:
-    """Return the tasks that await this one, the nearest first.
+    """Return the tasks that await ``task``, directly or indirectly, the nearest first.
 
-    Besides those that it holds up, they are those in a ``wait`` that may end earlier, or in the block of its group.
+    Unlike ``held_up_by``, this includes tasks that may continue before ``task`` ends. Examples are a task in
+    ``asyncio.wait`` with a timeout, and the parent that is still in the body of the ``TaskGroup``.
     """
     return [each for each in _waiting_for(task, only_held_up=False) if isinstance(each, asyncio.Task)]
 
@@ -62,9 +64,13 @@ def _callbacks_of(future: Future) -> list[Any]:
 
 
 def _future_resolved_by(callback: Any, only_held_up: bool) -> Future | None:
-    """Return the future that one of asyncio's own callbacks resolves; perhaps only if it has to wait for that."""
+    """Return the future that a done-callback of asyncio will complete, such as the outer future of ``gather``.
+
+    Returns None for an unknown callback. With ``only_held_up``, it also returns None if the future can complete without
+    this callback, as after the timeout of ``asyncio.wait``.
+    """
     if isinstance(group := getattr(callback, "__self__", None), asyncio.TaskGroup):
-        # The former is None until the block of the group has reached its end.
+        # ``_on_completed_fut`` is None until the parent has reached the end of the group's ``async with`` block.
         return getattr(group, "_on_completed_fut" if only_held_up else "_parent_task", None)
     function = callback.func if isinstance(callback, partial) else callback
     if getattr(function, "__module__", None) != "asyncio.tasks":

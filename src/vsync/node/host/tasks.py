@@ -1,8 +1,9 @@
-"""The one place where vsync starts its tasks. Each begins only after the code that has started it.
+"""Starts all tasks of vsync, and ensures that no task runs before the code that started it has yielded.
 
-So that code may first note the task somewhere, or finish a change that the task will look at. With a task factory such
-as ``asyncio.eager_task_factory``, ``create_task`` would take the first step at once. The factory cannot be bypassed,
-since programs trace their tasks with one, and journals and simulations have to learn of each task from the loop.
+That code can therefore store the task somewhere first, or finish a change that the task will look at. With a task
+factory such as ``asyncio.eager_task_factory``, ``create_task`` would run the task's first step at once. The factory
+cannot be bypassed, since programs use factories to trace their tasks, and journals and simulations have to learn of
+each task from the loop.
 """
 
 from __future__ import annotations
@@ -15,7 +16,10 @@ T = TypeVar("T")
 
 
 def start_task(work: Coroutine[Any, Any, T], **options: Any) -> asyncio.Task[T]:
-    """Do what ``asyncio.create_task`` does with the default factory, in the same steps, whichever factory is set."""
+    """Create a task that begins in a later iteration of the event loop, even if the loop has an eager task factory.
+
+    The task is scheduled exactly as ``asyncio.create_task`` would schedule it with the default factory.
+    """
     if asyncio.get_running_loop().get_task_factory() is None:
         return asyncio.create_task(work, **options)
     held = _Held(work)
@@ -25,9 +29,10 @@ def start_task(work: Coroutine[Any, Any, T], **options: Any) -> asyncio.Task[T]:
 
 
 class _Held(Coroutine[Any, Any, T], Generator[Any, Any, T]):
-    """Stands for a coroutine. While it ``is_held``, a step only yields to the event loop, as ``sleep(0)`` does.
+    """Wraps a coroutine so that an eager task factory cannot start it early.
 
-    An ``async def`` around the coroutine would leave that unawaited if the task is cancelled before its first step.
+    While ``is_held`` is true, a step only yields to the event loop, as ``sleep(0)`` does. An ``async def`` wrapper
+    would not do: it would leave the coroutine unawaited if the task were cancelled before its first step.
     """
 
     def __init__(self, work: Coroutine[Any, Any, T]) -> None:

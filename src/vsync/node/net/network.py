@@ -27,7 +27,7 @@ from vsync.node.values.frames import BYTES_MAX, Frame, FrameTooLong, Ping, decod
 from vsync.node.values.settings import Settings, is_loopback, joined, split
 
 CONNECTIONS_MAX: Final = 256
-"""A node accepts so many connections of operators and state transfers, besides one for each address in ``cluster``."""
+"""How many connections a node accepts for operators and state transfers, besides one for each node in ``cluster``."""
 DIAL_SECONDS: Final = 3.0
 PROBE_SECONDS: Final = 1.25  # TCP sends a lost SYN again after a second
 UNSENT_BYTES_MAX: Final = 1 << 20
@@ -42,9 +42,10 @@ KEEPALIVE: Final = {"TCP_KEEPIDLE": 1, "TCP_KEEPALIVE": 1, "TCP_KEEPINTVL": 1, "
 
 
 class Clock:
-    """A Lamport clock: each step of a node gets a greater number than all that it has heard of (Lamport 1978).
+    """A Lamport clock, which orders the recorded steps of all nodes (Lamport 1978).
 
-    It never falls behind the wall clock, so it also increases across restarts of a node, unless that is set back.
+    Each step of a node gets a greater number than any that the node has used or received. The clock never falls behind
+    the wall clock. So it also increases across restarts of a node, unless the wall clock is set back.
     """
 
     def __init__(self, microseconds: Callable[[], int]) -> None:
@@ -52,17 +53,25 @@ class Clock:
         self.number = 0
 
     def tick(self, heard: int = 0) -> int:
-        """Return the next number."""
+        """Advance the clock, and return its new value.
+
+        ``heard`` is a value received from another node, which it exceeds.
+        """
         self.number = max(self.number + 1, heard + 1, self.microseconds())
         return self.number
 
 
 class Connection(asyncio.BufferedProtocol):
-    """One end of a connection. ``on_frame`` gets each frame, and closes it by raising ``RemoteProtocolError``.
+    """One end of a connection that carries frames.
 
-    The future ``closed`` gets the reason for the close. ``writable`` is set while the send buffer is below its limit.
-    ``silent`` is a counter for the owner, and is reset whenever data arrives. ``on_progress`` is called
-    when data arrives that leaves a frame incomplete. ``peer_key`` is the fingerprint of the other end's key.
+    ``on_frame`` is called with each incoming frame. It can close the connection by raising ``RemoteProtocolError``.
+
+    Attributes:
+        closed: A future that gets the reason when the connection closes.
+        writable: An event that is set while the send buffer is below its limit.
+        silent: The seconds of silence. The connection's owner counts them, and incoming data resets them to 0.
+        on_progress: Called when data arrives that leaves a frame incomplete.
+        peer_key: The fingerprint of the other end's key.
     """
 
     advice_on_length = "the data is not a vsync frame; check that no other program uses the port"
@@ -98,7 +107,10 @@ class Connection(asyncio.BufferedProtocol):
             transport.abort()
 
     def require_keys(self, fingerprints: Collection[str]) -> None:
-        """Close the connection unless the other end has one of these keys: now, or at the end of the handshake."""
+        """Close the connection unless the other end has presented a key with one of these fingerprints.
+
+        If the TLS handshake is still running, the check is made when it ends.
+        """
         self._required_keys = fingerprints
         if self._transport and self.peer_key not in fingerprints:
             self.close()
@@ -153,7 +165,9 @@ class Connection(asyncio.BufferedProtocol):
                     break
                 if type(frame) is not Ping or not frame.clock:
                     self.on_frame(self, frame)
-                elif self.clock:  # it is no keepalive, so a node acts alike whether or not its peers record
+                # This ping only carries a clock, and is hidden so that a node acts the same whether or not its peers
+                # record.
+                elif self.clock:
                     self.clock.tick(frame.clock)
         except FrameTooLong as error:
             self.close(f"{error}: {self.advice_on_length}")
@@ -173,7 +187,10 @@ class Connection(asyncio.BufferedProtocol):
 
 
 class Network:
-    """The real network, for a node with these keys. It accepts up to ``connections_max`` connections at an address."""
+    """Listens for and dials real TCP connections, with TLS if ``keys`` names key files.
+
+    Each listening address accepts up to ``connections_max`` connections.
+    """
 
     def __init__(self, keys: Sequence[str] = (), connections_max: int = CONNECTIONS_MAX) -> None:
         self.clock: Clock | None = None  # for all connections, if the node records its steps
@@ -218,9 +235,10 @@ class Network:
             raise HandshakeFailed("If it has none, this end needs `insecure` in place of a key") from None
 
     async def probe(self, address: str, connection: Connection) -> None:
-        """Open a bare TCP connection, which lasts while a process listens there, even one that is not running.
+        """Open a TCP connection without TLS, in order to detect whether the process at an address still exists.
 
-        Raises ``OSError`` if the host cannot be reached, or nobody listens.
+        The connection stays open as long as that process listens, even while the process is paused. Raises ``OSError``
+        if the host cannot be reached, or if nobody listens.
         """
         end = await sockets.connect(await self._resolver.resolve(*split(address)), PROBE_SECONDS)
         end.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
@@ -234,14 +252,18 @@ class Network:
         return [joined(*endpoint[:2]) for _, endpoint in await self._resolver.resolve(*split(address))]
 
     def may_be_dialled_late(self, settings: Settings) -> bool:
-        """Return whether other nodes may not have noticed the end of an earlier process at the address of this one.
+        """Return whether other nodes may be slow to dial this node after it has restarted.
 
-        On loopback, the kernel closes the connections of a process that ends.
+        They may still be connected to the earlier process at this address, and not have noticed its end. That cannot
+        happen on loopback, where the kernel closes the connections of a process that ends.
         """
         return not is_loopback(settings.address)
 
     def key_mismatch(self) -> str:
-        """Return how the keys of a node may differ from these, if it closes a new connection without an answer."""
+        """Return a phrase for an error message, which says how another node's key may differ from this node's.
+
+        It explains why the other node may be closing new connections without an answer.
+        """
         return "has another key" if self.keys.fingerprints else "requires a key and this node has none"
 
     def microseconds(self) -> int:
@@ -249,7 +271,10 @@ class Network:
         return time.time_ns() // 1000
 
     def seconds(self) -> int:
-        """Return the wall clock for measuring a long time. In a simulation, ``microseconds`` only orders steps."""
+        """Return the wall clock in seconds, for measuring long durations.
+
+        ``microseconds`` does not serve for that, because in a simulation it only orders steps.
+        """
         return int(time.time())
 
     def name(self) -> str:
@@ -262,11 +287,17 @@ class Network:
 
 
 class HandshakeFailed(ConnectionResetError):
-    """The other end has accepted a connection, but has not completed the TLS handshake. Its text is a remedy."""
+    """The other end has accepted a connection, but has not completed the TLS handshake.
+
+    The message suggests a remedy.
+    """
 
 
 def describe_error(error: Exception) -> str:
-    """Return the reason for a failed connection, for an operator. Classes are the same on all systems, numbers not."""
+    """Return a short text for an operator that says why a connection has failed.
+
+    Common errors are recognized by their exception class, because error numbers differ between systems.
+    """
     match error:
         case HandshakeFailed():
             problem = "the TLS handshake failed: it has another key or none, or it is down behind a proxy"

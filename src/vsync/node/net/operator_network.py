@@ -14,10 +14,12 @@ from vsync.node.values.settings import is_loopback
 
 
 class OperatorNetwork(Network):
-    """Presents these keys, by default those in ``VSYNC_KEYS``. Raises ``InputError`` if one cannot be loaded.
+    """The network through which an operator's command connects to nodes, and authenticates with the cluster's key.
 
-    Without any, it presents the user's key to loopback addresses, unless ``VSYNC_INSECURE`` is set. A node at another
-    address never has that key by default, so it is dialled without one.
+    ``keys`` names the key files, and defaults to ``VSYNC_KEYS``. Raises ``InputError`` if a key cannot be loaded.
+
+    Without any key files, the user's default key is presented to loopback addresses, unless ``VSYNC_INSECURE`` is set.
+    Other addresses are dialled without a key, because a node there never uses the user's key by default.
     """
 
     def __init__(self, keys: Sequence[str | os.PathLike[str]] | None = None) -> None:

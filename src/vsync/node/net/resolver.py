@@ -1,7 +1,7 @@
-"""Host names: looked up in threads of their own, and again for each connection.
+"""Resolves host names in dedicated threads, again for each new connection.
 
-The event loop's resolver shares a small pool of threads with the application, which may keep all of them busy. A name
-server that is slow or down must not partition the cluster either, so the last answer for a name stands in for it.
+The event loop's own resolver shares a small pool of threads with the application, which may keep all of them busy. A
+name server that is slow or down must not partition the cluster either, so the last answer for a name is used meanwhile.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from typing import Any, Final
 from vsync.node.values.settings import is_numeric
 
 STALE_AFTER_SECONDS: Final = 0.2
-"""How long a lookup is awaited if there is an earlier answer. It continues afterwards, for the next connection."""
+"""How long to wait for a lookup before an earlier answer is used. The lookup continues, for the next connection."""
 LOOKUP_SECONDS_MAX: Final = 30
 
 Endpoint = tuple[socket.AddressFamily, tuple[Any, ...]]

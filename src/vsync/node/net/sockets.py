@@ -19,7 +19,10 @@ from vsync.node.net.resolver import Endpoint
 BACKLOG: Final = 1024
 HANDSHAKE_SECONDS: Final = 4.0
 HANDSHAKES_MAX: Final = 64
-"""Beyond so many TLS handshakes the oldest is dropped, so that silent strangers cannot lock out the other nodes."""
+"""The most TLS handshakes that may be in progress at once.
+
+Beyond that the oldest is dropped, so that clients that connect and stay silent cannot lock out the other nodes.
+"""
 REFUSED_MAX: Final = 16
 RETRY_SECONDS: Final = 0.5
 
@@ -28,7 +31,7 @@ _UNUSABLE: Final = (errno.EAFNOSUPPORT, errno.EADDRNOTAVAIL, errno.ENETUNREACH)
 
 
 def new_socket(family: socket.AddressFamily) -> socket.socket:
-    """Return a non-blocking stream socket, which forked children will not have."""
+    """Return a non-blocking stream socket, which forked children do not keep open."""
     end = close_on_fork(socket.socket(family, socket.SOCK_STREAM, _protocol_of(family)))
     end.setblocking(False)
     return end
@@ -55,7 +58,10 @@ async def connect(endpoints: Sequence[Endpoint], seconds: float) -> socket.socke
 
 
 def bind(endpoints: Sequence[Endpoint]) -> list[socket.socket]:
-    """Listen at each of these addresses that this host has. ``::`` takes IPv4 too, unless that is among them."""
+    """Listen at each of these addresses that this host can use, and return the listening sockets.
+
+    If ``::`` is the only address, its socket accepts IPv4 connections too.
+    """
     ends, errors = [], []
     with contextlib.ExitStack() as opened:
         for family, address in endpoints:
@@ -151,7 +157,11 @@ class Acceptor:
         task.add_done_callback(lambda task: self._handshakes.pop(task, None))
 
     def _refuse(self, end: socket.socket) -> None:
-        """Keep the last few that were told why open: a client whose first write fails would never read the reason."""
+        """Send the refusal on a connection that exceeds the limit, and stop writing to it.
+
+        The last few refused connections are not closed yet. Otherwise the client's first write could fail, and the
+        client would never read the reason.
+        """
         with contextlib.suppress(OSError):
             end.send(self._refusal)
             end.shutdown(socket.SHUT_WR)
@@ -169,5 +179,8 @@ class Acceptor:
 
 
 def _protocol_of(family: socket.AddressFamily) -> int:
-    """asyncio disables Nagle's algorithm only for sockets that name TCP."""
+    """Return the protocol number for a new socket: ``IPPROTO_TCP`` for IP sockets, and otherwise 0.
+
+    asyncio disables Nagle's algorithm only for sockets that name TCP explicitly.
+    """
     return socket.IPPROTO_TCP if family in (socket.AF_INET, socket.AF_INET6) else 0

@@ -22,13 +22,16 @@ from vsync.node.values.calls import Excluded
 from vsync.node.values.frames import BYTES_MAX, framed
 
 MODE: Final = 0o660
-"""The daemon's user and group may connect."""
+"""The permissions of the daemon's socket, which let the daemon's user and group connect."""
 PATH_BYTES_MAX: Final = 103
 """The longest path of a socket that all systems accept."""
 
 
 class UnixConnection(Connection):
-    """A connection that receives the type ``frames``. ``closing_frame`` makes a last frame from the close reason."""
+    """One end of a connection between a daemon and a process. Incoming frames are decoded as the type ``frames``.
+
+    If ``closing_frame`` is set, it turns the reason for closing the connection into a last frame for the other end.
+    """
 
     advice_on_length = "only a state that was asked for may be longer, and a multicast may have 1 MiB"
 
@@ -40,16 +43,19 @@ class UnixConnection(Connection):
         self._queued_bytes = self._sent_bytes = 0
 
     def allow_states(self, is_allowed: bool = True) -> None:
-        """Accept frames of any length from now on, or stop doing so."""
+        """Lift the limit on the length of incoming frames, so that one frame can hold a whole state.
+
+        If ``is_allowed`` is false, the limit is restored instead.
+        """
         self.bytes_max = 1 << 33 if is_allowed else BYTES_MAX
 
     def allow_unsent(self, size: int) -> None:
-        """Stay ``writable`` until this many bytes are buffered."""
+        """Set how many bytes the send buffer may hold before the connection stops being ``writable``."""
         if self._transport:
             self._transport.set_write_buffer_limits(size)
 
     def peer_pid(self) -> int:
-        """Return the id of the peer process in the operating system; 0 if that is unknown, as it is except on Linux."""
+        """Return the pid of the process at the other end, or 0 if it is unknown. It is known only on Linux."""
         end = self._transport.get_extra_info("socket") if self._transport else None
         if sys.platform != "linux" or end is None:
             return 0
@@ -72,7 +78,7 @@ class UnixConnection(Connection):
         self.send_framed(framed(frame))
 
     def send_framed(self, data: bytes) -> None:
-        """The same for a frame that is encoded already."""
+        """Queue a frame that is already encoded, to be sent at the end of this event-loop iteration."""
         if not self._unsent:
             asyncio.get_running_loop().call_soon(self.send_now)
         self._unsent.append(data)
@@ -107,7 +113,10 @@ class UnixConnection(Connection):
 
 
 class UnixNetwork(Network):
-    """The network whose addresses are the paths of sockets. A relative one starts where the network was created."""
+    """A network of Unix sockets, whose addresses are paths.
+
+    A relative path is resolved against the working directory at the time when this object was created.
+    """
 
     def __init__(self, connections_max: int = CONNECTIONS_MAX) -> None:
         super().__init__(connections_max=connections_max)
@@ -146,7 +155,10 @@ class UnixNetwork(Network):
 
 
 def _short(path: Path) -> str:
-    """Return the path for a system call. One that is too long may fit if it starts at the working directory."""
+    """Return a form of a socket's path that is short enough for ``bind`` and ``connect``, if possible.
+
+    A path that is too long may fit if it is made relative to the working directory.
+    """
     if len(bytes(path)) <= PATH_BYTES_MAX:
         return str(path)
     return min(str(path), os.path.relpath(path), key=len)

@@ -22,6 +22,17 @@ has one ``ProcessProxy``, which it reaches in one of three ways::
 - ``embedded``: opens and closes the whole node in this event loop: the supervisor, the listening ports, and the tick
   that drives its timeouts. A daemon contains one, too.
 
+Terms:
+
+- A *call* is a request from a process to its site. A *notice* is an answer or an event that the site sends back.
+- A *holder* of a state is a member that has it. A *holder* of a log is a node that has a copy of it.
+- A process is *frozen* while its daemon hears nothing from it.
+- A *marker* is a group whose name shows that a frozen process's session has timed out.
+- A *stand-in* and a *deputy* are processes that the daemon starts to act for a frozen process. A stand-in keeps a
+  group in existence. A deputy asks the other members of a service to *vouch*: to confirm that they are healthy.
+- A membership is *given up* once the process gets no more notices about it, although it may not have left yet.
+- A *ticket* is a number that identifies a flush or a monitor at the site.
+
 The failure detector watches sites, not processes. Suppose that a member attached to a daemon is stopped by a signal.
 Its socket stays open and the daemon keeps sending heartbeats, so nobody is suspected. Its unread events pile up, and
 backpressure would then stop all senders to its groups forever. So ``client_connection`` excludes a process that has

@@ -36,11 +36,14 @@ POLL_SECONDS: Final = 0.01
 ABOUT_SECONDS: Final = 0.5
 ABOUT_BYTES_MAX: Final = 1 << 26
 UNSENT_BYTES_MAX: Final = 2 * WINDOW * PIECE_BYTES
-"""The send buffer of a process that streams states. It exceeds the window, so a transfer causes no backpressure."""
+"""The size of the send buffer for a process that streams states.
+
+It exceeds the window of a state transfer, so that a transfer causes no backpressure.
+"""
 
 
 class AboutCache:
-    """The encoded ``About`` of a daemon. Every process asks for it once a second, and it can be long."""
+    """Caches the daemon's encoded status report, which can be long, and which every process requests once a second."""
 
     def __init__(self, site: Embedded) -> None:
         self._site = site
@@ -48,7 +51,10 @@ class AboutCache:
         self._data = b""
 
     def framed(self) -> bytes:
-        """Return the frame. Its counters may be a little old, but not its view, groups, processes and readiness."""
+        """Return the daemon's status report (``About``) as an encoded frame.
+
+        Its counters may be up to ``ABOUT_SECONDS`` old. Its view, groups, processes and readiness are current.
+        """
         driver, period = self._site.supervisor.driver, asyncio.get_running_loop().time() // ABOUT_SECONDS
         key = driver and driver.is_active and (driver, driver.site.directory_revision(), len(driver.clients), period)
         version = self._site.supervisor.roster.listed.version
@@ -58,7 +64,10 @@ class AboutCache:
 
 
 class ClientConnection:
-    """The daemon's end of one connection, and the ``NoticeListener`` of its process."""
+    """The daemon's end of the connection with one process.
+
+    It passes the process's calls to the site, and the site's notices to the process.
+    """
 
     def __init__(self, site: Embedded, about: AboutCache) -> None:
         self.site = site
@@ -76,7 +85,11 @@ class ClientConnection:
         self._hang = HangWatch(site)
 
     def notify(self, notice: calls.Notice) -> None:
-        """Forward a notice. A refused call without an id ends the process, so that no gap goes unnoticed."""
+        """Send a notice to the process.
+
+        If the site has refused a call without an id, the process is ended instead. It awaits no answer to such a call,
+        and would otherwise continue without noticing the gap.
+        """
         if type(notice) is calls.Excluded or (type(notice) is calls.Refusal and not notice.id):
             if self._proxy:
                 self._proxy.calls.clear()
@@ -90,14 +103,18 @@ class ClientConnection:
         self.connection.send_soon(notice)
 
     def congested(self) -> Collection[Address]:
-        """Return the destinations that the process has named; all of them if it names none or its socket is full."""
+        """Return the destinations whose senders have to wait because this process reads too slowly.
+
+        Normally these are the destinations that the process has reported. If the process is behind but names none, or
+        if its socket is full, they are the process itself and all its groups.
+        """
         if self.connection.writable.is_set() and (not self._reading.behind or self._reading.congested is not None):
             named = self._reading.congested if self._reading.behind else ()
             return set(named).intersection(self._proxy.destinations()) if named and self._proxy else ()
         return self._proxy.destinations() if self._proxy else ()
 
     def unread(self) -> int:
-        """Return the number that the process last reported."""
+        """Return the number of unread events that the process last reported."""
         return self._reading.unread
 
     def tick(self) -> None:
@@ -121,7 +138,11 @@ class ClientConnection:
             self._send_about()  # while reading is paused, only a write reveals that it has died
 
     def _may_hang(self, proxy: ProcessProxy) -> bool:
-        """Return whether this is a member that owes a report, or that the kernel shows as stopped."""
+        """Return whether silence from this process should count as a hang.
+
+        The process must be a member of a group. It must also be expected to send heartbeats, or be shown by the kernel
+        as stopped.
+        """
         is_report_due = self._sends_reports and not self._is_paused
         return bool(proxy.memberships.addresses()) and (is_report_due or self.connection.is_peer_stopped())
 
@@ -153,7 +174,11 @@ class ClientConnection:
             self._take(self._proxy, call)
 
     def _send_about(self) -> None:
-        """A short call gets a long answer here, so a process that keeps asking without reading is excluded."""
+        """Send the daemon's status report to the process, or exclude the process if too many reports are unread.
+
+        A short request gets a long answer here, so a process that asked without reading could otherwise fill the
+        daemon's memory.
+        """
         data = self._about.framed()
         self._unread_about_bytes = min(self._unread_about_bytes, self.connection.unwritten()) + len(data)
         if self._unread_about_bytes > ABOUT_BYTES_MAX:

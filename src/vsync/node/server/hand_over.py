@@ -1,7 +1,8 @@
-"""With the setting ``steps``, records what one process is really handed, so that TLC can compare it with what was sent.
+"""Records what one process really receives, so that TLC can compare that with what was sent.
 
-The events of a trace are those that the site releases. They still have to pass the process's proxy and its queue of
-notices, and a state does not pass the site at all. So this module listens where the process does.
+It is used only with the setting ``steps``. The events of a trace are recorded when the site releases them. After that
+they still pass through the process's proxy and its queue of notices, and a state does not pass through the site at all.
+So this module records at the point where the process receives them.
 
 Spec: TraceContents.
 """
@@ -30,13 +31,13 @@ from vsync.types import Address
 
 
 class HandOverRecorder:
-    """Stands in front of the listener of a process."""
+    """Records in the trace the messages, views and states that one process gets, and passes them on."""
 
     def __init__(self, process: Address, listener: calls.NoticeListener, recorder: SiteRecorder) -> None:
         self.congested, self.unread = listener.congested, listener.unread
         self._process, self._listener, self._recorder = process, listener, recorder
         self._is_active = False  # whether it has had a notice since it last caught up
-        self._joined: dict[str, calls.Joined] = {}  # by the name of the group, as are the others
+        self._joined: dict[str, calls.Joined] = {}  # by group name, as are the following tables
         self._joins: dict[str, calls.Join | None] = {}  # None if the process has given the group up since
         self._first_views: dict[str, int] = {}
         self._received: dict[str, StateDigest] = {}
@@ -60,7 +61,8 @@ class HandOverRecorder:
                 self._record(ASK_TO_SAVE, g=self._address_of(group), view=view)
             case calls.Left(group):
                 join = self._joins.get(group)
-                may_be_early = not join or join.timeout is not None  # a timeout is told before the site knows of it
+                # After a timeout, the process is notified before the site has removed it.
+                may_be_early = not join or join.timeout is not None
                 self._record(GIVE_UP if may_be_early else HAND, g=self._address_of(group))
             case calls.Received(group, None):
                 self._record(GIVE_UP, g=self._address_of(group))
@@ -71,7 +73,7 @@ class HandOverRecorder:
         self._listener.notify(notice)
 
     def submitted(self, call: calls.Call) -> None:
-        """Record a call that gives a state away, or gives a group up."""
+        """Record in the trace a call by which the process hands over a saved state, or stops reading a group."""
         match call:
             case calls.Join(group):
                 self._joins[group] = call
@@ -86,13 +88,19 @@ class HandOverRecorder:
                     self.saved(group, view, joiner, self._given.pop((group, view, joiner)))
 
     def caught_up(self, *, unless_idle: bool) -> None:
-        """Record that the node holds no notice for the process."""
+        """Record in the trace that the process has received all notices that the node had for it.
+
+        With ``unless_idle``, nothing is recorded if no notice has arrived since the last such record.
+        """
         if self._is_active or not unless_idle:
             self._record(CATCH_UP)
         self._is_active = False
 
     def saved(self, group: str, view: int, joiner: Address | None, digest: StateDigest) -> None:
-        """Record the state that the process has saved for a joiner, or for all of a view."""
+        """Record the digest of a state that the process has saved.
+
+        A ``joiner`` of None means all joiners of the view.
+        """
         g = self._address_of(group)
         self._record(SAVE_STATE, g=g, view=view, joiner=joiner or "", digest=digest, borders=digest.borders)
         self._recorder.write()  # before the joiner can know it

@@ -1,12 +1,16 @@
-"""What a daemon does for the sessions of a frozen process, besides ending each after its timeout (``memberships``).
+"""Makes the sessions of a frozen process time out on schedule, and lets their services release what they held.
 
-A session is a membership with a timeout. The members of a service wait for that timeout after its group has ended. If a
-process with a timeout of 60 s is excluded after a freeze of 30 s, they would wait until 90 s. So shortly before, a
-*stand-in*, a process of the daemon, joins the group too. It stays until the timeout is over, or the holder is back.
+A session is a membership with a timeout, which ``memberships`` ends when the timeout is over. This module handles two
+complications.
 
-A frozen process may also be a member of the service. It then holds up all updates, and with them the release of what
-its session held. So it is excluded when a session has timed out, if its states survive that. For a logged service, the
-rule in ``hangs`` decides instead.
+The first is an exclusion. When a session's group ends, the members of a service wait for the session's timeout. Suppose
+that a process with a timeout of 60 s is excluded after a freeze of 30 s. The members would then wait until 90 s. So
+shortly before the exclusion, a process of the daemon, the *stand-in*, joins the group too. It stays until the timeout
+is over, or until the session's holder is back.
+
+The second is that the frozen process may itself be a member of the service. It then holds up all updates, including the
+release of what its session held. So it is excluded when a session has timed out, provided that no group's state is lost
+with it. For a logged service, the rule in ``hangs`` decides instead.
 """
 
 from __future__ import annotations
@@ -27,27 +31,34 @@ from vsync.node.values.settings import unread_ticks_max
 from vsync.types import Address
 
 MARKER_SECONDS: Final = 5
-"""How long a stand-in keeps a marker after the exclusion, so that the members of services can look it up."""
+"""How long a group that shows a session's timeout outlasts the exclusion, so that services can look it up."""
 AHEAD_SECONDS: Final = 2
-"""Stand-ins join so long before ``unread_seconds_max`` is over. A later join would be overtaken by the exclusion."""
+"""How long before the exclusion of a frozen process its stand-ins join. A later join might not complete in time."""
 POLL_SECONDS: Final = 0.2
 JOIN_ID: Final = 1
 
 
 class Timeouts:
-    """The timeouts of one process of a daemon."""
+    """Enforces the session timeouts of one process of a daemon while that process is frozen."""
 
     def __init__(self, proxy: ProcessProxy) -> None:
         self._proxy = proxy
         self._stand_ins: dict[str, _StandIn] = {}  # by group
 
     def heard(self) -> None:
-        """Note that the process runs. A stand-in must go at once, or it could time out a session that continues."""
+        """Record that the process is running again, and end the daemon's processes that were standing in for it.
+
+        They must go at once, or they could time out a session that continues.
+        """
         while self._stand_ins and not self._proxy.has_ended:
             self._stand_ins.popitem()[1].proxy.fail("")
 
     def tick(self, frozen_seconds: float, *, has_log: bool) -> None:
-        """Do what is due for a process that has been frozen for so long, and may be a member of a logged service."""
+        """Time out the sessions of a frozen process, and exclude the process if that is then necessary and safe.
+
+        This is called once a second. ``frozen_seconds`` is how long the process has been silent, or 0 if it is running.
+        ``has_log`` says that it is a member of a logged service.
+        """
         proxy, memberships = self._proxy, self._proxy.memberships
         if proxy.has_ended:
             return
@@ -69,9 +80,13 @@ class Timeouts:
             self._proxy.services.start(stand_in.stay(frozen_seconds))
 
     def _is_dispensable(self) -> bool:
-        """Whether a session of the process has timed out, and each of its states has a holder of which none has.
+        """Return whether this frozen process can be excluded without losing any group's state.
 
-        Holders that freeze together each look only after their own marker exists. So the last one sees all, and stays.
+        One of its sessions must have timed out. Also, every group whose state it has needs a healthy member with that
+        state. A member is healthy if its site is not silent, and none of its sessions has timed out.
+
+        If all members freeze together, each publishes its timeout marker before it checks the others. The last member
+        to check therefore sees all the markers, and stays.
         """
         proxy, site = self._proxy, self._proxy.site
 
@@ -86,7 +101,7 @@ class Timeouts:
 
 
 class _StandIn:
-    """A member of one group beside a frozen process, and then in its place. It is its own ``NoticeListener``."""
+    """A process of the daemon that joins a frozen process's group, to keep the group alive after an exclusion."""
 
     def __init__(self, frozen: ProcessProxy, join: calls.Join) -> None:
         self._frozen, self._join = frozen, join
@@ -95,7 +110,12 @@ class _StandIn:
         self.proxy.submit(replace(join, id=JOIN_ID))
 
     async def stay(self, frozen_seconds: float) -> None:
-        """Keep a session's group for the rest of its timeout, and then its marker; or only a marker."""
+        """Stay in the group for as long as the frozen process needs a stand-in, and then end.
+
+        In a session's group, the stand-in first waits for the rest of the session's timeout. It then joins a marker
+        group, whose name shows that the session has timed out. The stand-in stays in a marker group until
+        ``MARKER_SECONDS`` after the frozen process has ended.
+        """
         memberships = self.proxy.memberships
         try:
             if self._join.timeout is not None:

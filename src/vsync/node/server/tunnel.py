@@ -23,7 +23,10 @@ PIECE_BYTES: Final = 1 << 20
 
 
 class _Transport(asyncio.Transport):
-    """Carries the ``inner`` connection in frames of the ``outer`` one. Closing either closes both."""
+    """An asyncio transport that carries the bytes of the ``inner`` connection in frames of the ``outer`` connection.
+
+    Closing either connection closes both.
+    """
 
     def __init__(self, outer: Connection, inner: Connection) -> None:
         super().__init__()
@@ -58,7 +61,7 @@ class _Transport(asyncio.Transport):
 
 
 def accept(site: Embedded, outer: Connection, first: Tunnel) -> None:
-    """Serve a process on a connection that has begun with this frame."""
+    """Serve an operator's command as a process of this node, over a TCP connection whose first frame was ``first``."""
 
     async def tick_every_second() -> None:
         while not (await asyncio.wait([outer.closed], timeout=1))[0]:
@@ -71,7 +74,10 @@ def accept(site: Embedded, outer: Connection, first: Tunnel) -> None:
 
 
 class TunnelNetwork(Network):
-    """The network on which a process reaches any node as if that were its daemon, through the ``outer`` one."""
+    """A network that lets a process attach to a remote node over TCP, as if that node were its local daemon.
+
+    ``outer`` makes the TCP connections.
+    """
 
     def __init__(self, outer: Network) -> None:
         super().__init__()

@@ -21,6 +21,16 @@ A node has three boundaries, and one module says what crosses each::
   the messages about a process that hangs.
 - ``eras``: the numbers from which a history continues after a forced quorum, a forced recovery or a restore.
 
+Terms:
+
+- A *system* is one run of the cluster, from a bootstrap or a restart of all nodes until the next. Addresses of sites
+  and processes are unique within a system. The *generation* counts these runs.
+- An *attempt* is a node's try at becoming a site. A node that has no system *seeks* one.
+- A *holder* of a logged service is a node that has a copy of its log. A *start* of the service is one run of it.
+- A member is *sick* if its disk or its process holds up the other members. A healthy member *vouches* when it confirms
+  that it is far ahead of the sick one.
+- A state is saved as *chunks* of any size, and sent as *pieces* of a bounded size.
+
 Nodes are upgraded one at a time, and a daemon apart from its applications, so both sides of a boundary may run
 different releases. Unknown keys of a frame are therefore skipped. Those of a call are rejected, but a call omits the
 fields that have their default, so an older daemon understands it as long as it uses nothing new.

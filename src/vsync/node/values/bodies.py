@@ -27,8 +27,11 @@ UNREADABLE: Final = (msgspec.DecodeError, TypeError, ValueError, RecursionError)
 TABLE_CODE: Final = 83
 """The MessagePack extension type of a ``SymbolTable``. Its data is the array of its fields: name, type, value."""
 LENIENT: Final = object()
-"""In ``Annotated[T, LENIENT]``, a value for a class that msgspec cannot decode, such as ``object``, stays as it comes.
-If it is no instance of that class, the whole body does."""
+"""An annotation, used as ``Annotated[T, LENIENT]``, that tolerates classes which msgspec cannot decode.
+
+A value that is declared with such a class, for example ``object``, is left as the plain MessagePack value. If that
+value is not an instance of the class, the whole body is decoded without a type.
+"""
 
 _SHORT_ARRAYS: Final = [first.to_bytes() for first in range(0x90, 0xA0)]
 _ONE_BODY: Final = 0x91
@@ -45,7 +48,7 @@ def batch_of(bodies: list[bytes]) -> bytes:
 
 def count_of(batch: bytes) -> int:
     """Return the number of bodies in a batch. Raise ``LocalProtocolError`` if the bytes are not a batch."""
-    if len(batch) > 1 and batch[0] == _ONE_BODY:  # a single call is counted several times on its way
+    if len(batch) > 1 and batch[0] == _ONE_BODY:  # a fast path: a batch of one body is counted several times on its way
         return 1
     first = batch[0] if batch else 0
     count = first - 0x90 if 0x90 <= first < 0xA0 else int.from_bytes(batch[1 : 1 + _COUNT_BYTES.get(first, 0)])
@@ -68,18 +71,24 @@ def bodies_in(batch: bytes) -> list[bytes]:
 
 
 def why_unreadable(error: Exception) -> str:
-    """Describe the error of decoding a body as an application's type, whose own checks may raise anything."""
+    """Return the message for an error that was raised while a body was decoded as the application's type.
+
+    Any exception is possible, because the type may have checks of its own. A ``MemoryError`` is raised again.
+    """
     if isinstance(error, MemoryError):  # the other members can read this body, so it must not be skipped here
         raise error
     return str(error) if isinstance(error, UNREADABLE) else repr(error)
 
 
 class NotAType(Refused, TypeError):
-    """An application has passed something else where the type of its values belongs."""
+    """Raised if an application passes something other than a decodable type as the type of its messages or values."""
 
 
 def checked_decoder_of(kind: Any, what: str = "the values") -> Callable[[Any], Any]:
-    """Return the decoder of the type that an application has named for ``what``. Raise ``NotAType`` if it has none."""
+    """Return a function that decodes MessagePack as the type ``kind``, which an application has passed.
+
+    Raises ``NotAType`` if msgspec cannot decode that type. ``what`` names the decoded things in the error message.
+    """
     try:
         return decoder_of(kind)
     except (TypeError, NameError) as error:
@@ -98,7 +107,10 @@ def _decoder_of(messages: Any) -> Callable[[Any], Any]:
 
 
 class _NoInstance(Exception):
-    """msgspec lets a hook return only an instance of the class that it has asked for."""
+    """Raised during lenient decoding if a value is not an instance of its declared class.
+
+    msgspec does not let a hook return such a value, so the body is decoded again without a type.
+    """
 
 
 def _decode_leniently(decode: Callable[[Any], Any], data: Any) -> Any:

@@ -30,7 +30,10 @@ class _Tagged(msgspec.Struct, frozen=True, tag=str.lower):
 
 
 class _Call(_Tagged, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
-    """Only a call with an ``id`` is answered. Defaults are omitted, so an older daemon sees no unknown key."""
+    """The base class of all calls from a process to its site. The site answers only calls that have an ``id``.
+
+    Fields with their default value are not encoded, so that an older daemon sees no unknown key.
+    """
 
     id: int = 0
 
@@ -55,10 +58,13 @@ class Open(_Call, frozen=True):
 
 
 class Join(_Call, frozen=True):
-    """Join a group. ``state`` asks for a state transfer, and ``chunks`` says that the process can load chunks.
+    """A call to join a group.
 
-    With a ``timeout``, a daemon takes the process out of the group once it has been silent for so many seconds. With
-    ``stand_in``, it keeps the group in existence until then, even if it excludes the process earlier.
+    ``state`` asks for a state transfer, and ``chunks`` says that the process can load the state in chunks.
+
+    With a ``timeout``, a daemon removes the process from the group once the process has been silent for that many
+    seconds. If the daemon excludes the process before the timeout is over, ``stand_in`` makes it keep the group in
+    existence for the remaining time.
     """
 
     group: str
@@ -71,7 +77,11 @@ class Join(_Call, frozen=True):
 
 
 class Leave(_Call, frozen=True):
-    """Leave a group. With ``reads_on``, the process gets its last events and answers ``Save`` until it leaves again."""
+    """A call to leave a group.
+
+    With ``reads_on``, the process still gets its remaining events, and still saves the state for joiners. A second
+    ``Leave`` without ``reads_on`` ends that.
+    """
 
     group: str
     reads_on: bool = False
@@ -89,7 +99,7 @@ class Multicast(_Call, frozen=True):
 
 
 class Flush(_Call, frozen=True):
-    """Answer when all earlier multicasts have arrived."""
+    """A call that the site answers when all earlier multicasts of the process have arrived."""
 
 
 class Configure(_Call, frozen=True):
@@ -133,7 +143,7 @@ class Unmonitor(_Call, frozen=True):
 
 
 class State(_Call, frozen=True):
-    """The answer to a ``Save`` that names no joiners."""
+    """A call that hands a group's whole state to the site, in answer to a ``Save`` notice that names no joiners."""
 
     group: str
     view: int
@@ -158,10 +168,11 @@ class Loaded(_Call, frozen=True):
 
 
 class Advance(_Call, frozen=True):
-    """Raise a watermark to at least this value. The answer is ``Watermark``, once all sites have it.
+    """A call to raise a watermark to at least ``value``. The site answers with ``Watermark`` once all sites know that.
 
-    With the watermark of a view, a member of a logged service reports the service's nodes, its ``holders``, and the
-    ``named_nodes`` to which it is confined, if any. A node takes each only if its status has that key.
+    When a member of a logged service raises the watermark of its view, it also reports two lists. ``holders`` are the
+    nodes that have a copy of the service's log. ``named_nodes`` are the nodes to which the service is confined, if any.
+    A node accepts each of these fields only if its status has a key of that name.
     """
 
     name: str
@@ -171,10 +182,12 @@ class Advance(_Call, frozen=True):
 
 
 class Admission(_Call, frozen=True):
-    """While this is ``pending``, the process's membership of a group does not make its node ready.
+    """A call that says whether the process is still waiting to become a full member of a service.
 
-    Before it joins, the process then counts as waiting for the group's state, as when it prefetches that.
-    Only a node whose status has the key ``lacks_admission`` takes it.
+    While ``pending`` is true, the membership does not make the node ready. If the process has not joined yet, it counts
+    as waiting for the group's state, which it may be prefetching.
+
+    A node accepts this call only if its status has the key ``lacks_admission``.
     """
 
     group: str
@@ -182,19 +195,23 @@ class Admission(_Call, frozen=True):
 
 
 class Renew(_Call, frozen=True):
-    """Ask for ``Lease``."""
+    """A call that asks how long the site's lease still lasts. The answer is ``Lease``."""
 
 
 class Stalled(_Call, frozen=True):
-    """Others have waited too long for this process: exclude it, unless it is an awaited state's youngest holder."""
+    """A call by which a process asks to be excluded, because others have waited too long for it.
+
+    The site refrains if a joiner is waiting for a state, and this process is the youngest member that has that state.
+    """
 
     reason: str
 
 
 class Reading(_Call, frozen=True):
-    """A heartbeat of the process: its number of ``unread`` events, and whether it is far ``behind``.
+    """A process's heartbeat to its daemon, which reports how well the process keeps up with its events.
 
-    Senders wait for a process that is behind. If it names ``congested`` destinations, only senders to those wait.
+    ``unread`` counts the unread events. While ``behind`` is true, senders have to wait for the process. If
+    ``congested`` is given, only the senders to those destinations wait.
     """
 
     unread: int
@@ -203,7 +220,7 @@ class Reading(_Call, frozen=True):
 
 
 class Status(_Call, frozen=True):
-    """Ask for ``About``."""
+    """A call that asks for the node's description and status. The answer is ``About``."""
 
 
 Call = (
@@ -213,7 +230,10 @@ Call = (
 
 
 class Former(msgspec.Struct, frozen=True):
-    """The address and host that the sites of a node had up to this ``incarnation``, before another took its number."""
+    """The address and the host of an earlier node, whose number has since been given to another node.
+
+    They apply to the sites with this ``number``, up to and including ``incarnation``.
+    """
 
     number: int
     incarnation: int
@@ -237,7 +257,7 @@ class About(_Tagged, frozen=True):
 
     @property
     def listing(self) -> object:
-        """All that depends on the list of nodes."""
+        """The fields that depend on the cluster's list of nodes, for detecting whether that list has changed."""
         return self.nodes, self.machines, self.unlisted, self.former, self.status.get("nodes"), self.status.get("era")
 
     def place_of(self, who: Address) -> tuple[str, str]:
@@ -249,10 +269,11 @@ class About(_Tagged, frozen=True):
 
 
 class Ready(_Tagged, frozen=True):
-    """The process has started. ``system`` names this run of the cluster, within which addresses are unique.
+    """A notice that the process has started, with its address.
 
-    ``era`` is that of the last forced quorum. A later one comes with ``About``. ``unread_seconds_max`` is the setting
-    of the node, or 0 in an old journal.
+    ``system`` names this run of the cluster, within which addresses are unique. ``era`` is the era that the last forced
+    quorum began. A later era is reported in ``About``. ``unread_seconds_max`` is the node's setting, or 0 in an old
+    journal.
     """
 
     process: Address
@@ -270,7 +291,10 @@ class Done(_Tagged, frozen=True):
 
 
 class Refusal(_Tagged, frozen=True):
-    """A call has failed. A refused join may have produced views, and may have a machine-readable ``cause``."""
+    """A notice that the call with this ``id`` has failed.
+
+    A refused join may have a machine-readable ``cause``. The group may have installed views because of that join.
+    """
 
     id: int
     reason: str
@@ -279,9 +303,11 @@ class Refusal(_Tagged, frozen=True):
 
 
 class Joined(_Tagged, frozen=True):
-    """The process is a member, in the view that follows. ``id`` is 0 if another process has added it.
+    """A notice that the process has become a member of a group. The first view follows.
 
-    If there is a ``donor``, the state follows as ``Received``. ``lineage`` changes whenever a group's state is lost.
+    ``id`` is that of the ``Join`` call, or 0 if another member has added the process. If there is a ``donor``, the
+    state follows in ``Received`` notices. ``lineage`` identifies the state, and changes whenever the group's state is
+    lost.
     """
 
     id: int
@@ -319,7 +345,11 @@ class Configured(_Tagged, frozen=True):
 
 
 class Save(_Tagged, frozen=True):
-    """A joiner needs the state as it is at this point of the group's events. Each of the ``joiners`` demands it."""
+    """A notice that asks a member to save its state for joiners, as it is at this point among the group's events.
+
+    Each of the ``joiners`` then requests the state with ``Demand``. If none is named, the member answers with
+    ``State``.
+    """
 
     group: str
     view: int
@@ -327,7 +357,10 @@ class Save(_Tagged, frozen=True):
 
 
 class Demand(_Tagged, frozen=True):
-    """A joiner accepts this many ``pieces``, counted from the first. 0 ends the transfer, complete or not."""
+    """A notice to a donor of how many ``pieces`` of the state a joiner accepts, counted from the first piece.
+
+    0 ends the transfer, whether or not it is complete.
+    """
 
     group: str
     view: int
@@ -344,7 +377,7 @@ class Received(_Tagged, frozen=True):
 
 
 class Left(_Tagged, frozen=True):
-    """The last event of a group."""
+    """A notice that the process has left a group. It is the last event of that group."""
 
     group: str
 
@@ -406,13 +439,13 @@ class Line(Protocol):
     def fail(self, reason: str) -> None: ...
 
     async def has_lease(self) -> bool:
-        """Return whether the site holds a lease now. If not, the process has been sent ``Majority``."""
+        """Return whether the site holds a lease now. If not, the process has already been notified of the loss."""
 
     async def check_view(self) -> bool:
         """Return True if a majority confirms that the site was not excluded before this call; False if unsure."""
 
     def check_lease(self) -> None:
-        """Send the process ``Majority`` now if its own clock shows that the lease has expired."""
+        """Notify the process now, with a ``Majority`` notice, if its own clock shows that the lease has expired."""
 
     def watch_lease(self, is_watched: bool) -> None:
         """Start or stop watching the lease, so that its expiry is reported even if the site hangs."""
@@ -430,7 +463,10 @@ class NoticeListener(Protocol):
 
 
 class Access(Protocol):
-    """The source of an application's processes: an embedded site, a daemon, or a journal."""
+    """The interface through which an application starts processes at a site.
+
+    It is implemented by an embedded site, by the connection to a daemon, and by the recorder and player of a journal.
+    """
 
     def about(self) -> About: ...
 

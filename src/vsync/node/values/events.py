@@ -153,18 +153,21 @@ LOBBY = OWN + "lobby "
 
 
 def group_title(name: str) -> str | None:
-    """Return what users call a group; None if the tools have created it for purposes of their own."""
+    """Return the name under which a group is shown to users, or None for an internal group of the tools."""
     if name.startswith((f"{OWN}election ", f"{OWN}news ")):
         return name.removeprefix(OWN)
     return None if name.startswith(OWN) else name
 
 
 PRESENCE = OWN + "presence "
-"""The prefix of the name of a session's group, whose only member is its holder."""
+"""The prefix of the name of a session's group, whose only member is the process that holds the session."""
 TIMED_OUT = OWN + "timed out "
-"""The prefix of the name of a group which shows that a frozen process was taken out of the group named by the rest."""
+"""The prefix of the name of a marker group, which shows that a frozen process was removed from another group.
+
+The rest of the name is the name of that other group.
+"""
 TOO_FEW = OWN + "too few for "
-"""The prefix of the name of a group by which the members of a logged service show that they cannot acknowledge."""
+"""The prefix of the name of a group that exists while a logged service has too few members to acknowledge updates."""
 NO_SPACE_FOR = OWN + "no space for "
 """The prefix of the name of a group by which members of a logged service show that their disks are nearly full."""
 

@@ -14,7 +14,10 @@ from vsync.version import OLDEST_PEER, __version__
 
 
 def is_at_least(release: str, oldest: str) -> bool:
-    """Whether a peer's release is this one, or ``oldest`` or later. ``0.13.0.dev0`` comes before ``0.13.0``."""
+    """Return whether a peer's ``release`` equals our own release, or is not older than ``oldest``.
+
+    ``0.13.0.dev0`` is older than ``0.13.0``. An invalid version number gives False.
+    """
     if release == __version__:
         return True
     from packaging.version import InvalidVersion, Version  # only an upgrade needs it, and it takes time to import

@@ -14,38 +14,48 @@ from typing import Final
 from vsync.types import Address
 
 TOKENS: Final = "tokens"
-"""The watermark that covers all fencing tokens."""
+"""The name of the watermark that is an upper bound of all fencing tokens issued so far."""
 
 #: The name prefixes of a logged service's watermarks: the last view in which it may have acknowledged an update, and
 #: the number of its starts.
 VIEW, STARTS = "view of ", "starts of "
 
 DOUBTED: Final = "older release in "
-"""The prefix of a watermark that has the last value at which another was in doubt.
+"""The prefix of a watermark that stores the last value at which another watermark was in doubt.
 
-It is in doubt if the cluster has restarted after the loss of so many disks that a greater value may be lost with them.
-Data directories of 0.2.0 to 0.12.0 also have it if the other was raised beside a node of 0.1.0, whose members have
-acknowledged updates without raising it. Its text comes from that, and cannot change because it is stored.
+A watermark is in doubt if the cluster has restarted after losing so many disks that a greater value may have been lost
+with them.
+
+Data directories of 0.2.0 to 0.12.0 also have such a watermark if the other one was raised while a node of 0.1.0 was
+running. Members of 0.1.0 acknowledged updates without raising watermarks. The prefix's text comes from that case, and
+cannot change because it is stored.
 """
 
 RESTORED: Final = "restored at"
 """The watermark with the time, in microseconds, of the last ``vsync restore`` in the past of a cluster."""
 
 ERA: Final = "era of "
-"""The prefix of a watermark with the era that a restore has set for a service. Logs of earlier ones are foreign."""
+"""The prefix of a watermark that stores the era which a restore has set for a service.
+
+Logs from earlier eras do not belong to the restored service.
+"""
 
 REMOVED_NODE: Final = "removed node "
-"""The prefix of a watermark that says that the node at an address was to be removed, and must not add itself again."""
+"""The prefix of a watermark which records that the node at an address was to be removed.
 
-#: The node that agrees to a removal raises that watermark to 1. The operator's command raises it further: if the node
-#: is a holder of no logged service; and if such a node has come back, and is now removed as a holder.
+Such a node must not add itself to the cluster again.
+"""
+
+#: Values of a ``REMOVED_NODE`` watermark. The node that agrees to a removal raises the watermark to 1. The operator's
+#: command raises it to 2 if the removed node has no log of any service. It raises it to 3 if such a node has come back,
+#: and has a log when it is removed again.
 HAS_HELD_NOTHING, HAS_HELD_AGAIN = 2, 3
 
 REMOVED_MAX: Final = 256
 """How many removed addresses are remembered. Watermarks are never deleted, and are a part of each ``Hello``."""
 
 NON_VOTER: Final = "presence of node "
-"""The prefix of a watermark about the non-voter with a number: see ``vsync.node.supervision.absences``."""
+"""The prefix of the watermark that tracks the presence of one non-voter. See ``vsync.node.supervision.absences``."""
 
 NAME_BYTES_MAX: Final = 512
 NAMES_MAX: Final = 4096
@@ -63,17 +73,21 @@ def has_logs(watermarks: Iterable[str]) -> bool:
 
 
 def starts_in(watermarks: Mapping[str, int]) -> dict[str, int]:
-    """Return the number of the last start of each logged service."""
+    """Return the number of the latest run of each logged service, by service name, as the watermarks record it."""
     return {name.removeprefix(STARTS): value for name, value in watermarks.items() if name.startswith(STARTS)}
 
 
 def removals_in(watermarks: Mapping[str, int]) -> list[int]:
-    """Return the value of the watermark of each removed address."""
+    """Return the values of the watermarks that record the removal of a node from the cluster, one for each address."""
     return [value for name, value in watermarks.items() if name.startswith(REMOVED_NODE)]
 
 
 def doubts_about(watermarks: Mapping[str, int]) -> dict[str, int]:
-    """Return the watermarks that put those of all logged services in doubt, until they are raised again."""
+    """Return the watermarks to raise in order to flag the last recorded view of each logged service as unreliable.
+
+    This is for a cluster that has lost so many disks that a later view may have been forgotten. A service's flag lapses
+    when the watermark of its view is raised again.
+    """
     return {DOUBTED + VIEW + name: watermarks.get(VIEW + name, 1) for name in starts_in(watermarks)}
 
 
