@@ -72,7 +72,7 @@ class Exclusions:
         if len(self._processes) == 1:  # as for nearly every multicast
             return
         for process in self._unhandled():
-            if (is_read or not process.is_end_reported) and any(map(self._is_missed, process.groups)):
+            if (is_read or not process.is_end_reported) and any(map(self._is_lost_group, process.groups)):
                 process.raise_if_ended()
 
     def check_additions(self) -> None:
@@ -92,6 +92,6 @@ class Exclusions:
             and not any(each.is_plain and each.has_raised_failure for each in process.memberships.values())
         ]
 
-    def _is_missed(self, membership: Membership) -> bool:
+    def _is_lost_group(self, membership: Membership) -> bool:
         has_joined_again = membership.name in self._processes[-1].memberships
         return membership.is_plain and not membership.is_leaving and not has_joined_again

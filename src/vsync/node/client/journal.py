@@ -285,7 +285,7 @@ class Recorder:
 
         OWNER.set(None)
         try:
-            result = await _watched(start(), note_waiting)
+            result = await _await_noting_waits(start(), note_waiting)
         except (Exception, asyncio.CancelledError) as error:
             kind = next(name for name, each in ERRORS.items() if isinstance(error, each))
             resume(str(error).encode(errors="replace"), kind)
@@ -295,7 +295,7 @@ class Recorder:
 
 
 @types.coroutine
-def _watched(work: Awaitable[T], on_wait: Callable[[], None]) -> Generator[Any, Any, T]:
+def _await_noting_waits(work: Awaitable[T], on_wait: Callable[[], None]) -> Generator[Any, Any, T]:
     """Await ``work``, and call ``on_wait`` each time that ``work`` suspends."""
     steps = work.__await__()
     advance: Callable[[], Any] = steps.__next__

@@ -132,7 +132,7 @@ class UnixNetwork(Network):
             try:
                 if _is_stale(path):
                     path.unlink()
-                listening.bind(_short(path))
+                listening.bind(_shortened_path(path))
                 opened.callback(_remove, path, os.getpid())
                 path.chmod(MODE)
                 listening.listen(sockets.BACKLOG)
@@ -149,12 +149,12 @@ class UnixNetwork(Network):
     async def dial(self, address: str, connection: Connection) -> None:
         with contextlib.ExitStack() as opened:
             end = opened.enter_context(sockets.new_socket(socket.AF_UNIX))
-            end.connect(_short(Path(self._folder, address)))  # it never waits: with a full backlog, it fails
+            end.connect(_shortened_path(Path(self._folder, address)))  # it never waits: with a full backlog, it fails
             opened.pop_all()
         await asyncio.get_running_loop().create_unix_connection(lambda: connection, sock=end)
 
 
-def _short(path: Path) -> str:
+def _shortened_path(path: Path) -> str:
     """Return a form of a socket's path that is short enough for ``bind`` and ``connect``, if possible.
 
     A path that is too long may fit if it is made relative to the working directory.
@@ -174,7 +174,7 @@ def _is_stale(path: Path) -> bool:
         with socket.socket(socket.AF_UNIX) as probe:
             probe.setblocking(False)
             try:
-                probe.connect(_short(path))
+                probe.connect(_shortened_path(path))
             except ConnectionRefusedError:
                 return True
     return False

@@ -71,7 +71,7 @@ class Timeouts:
                     self._start_stand_in(replace(join, create=False), frozen_seconds)
         for marker in memberships.markers() if proxy.held_states() else ():
             self._start_stand_in(calls.Join(marker), frozen_seconds)  # the next oldest member has to find it
-        if not has_log and self._is_dispensable():
+        if not has_log and self._can_exclude_without_losing_state():
             proxy.fail_unless_needed("it was frozen for the timeout of a session, and its groups had to wait")
 
     def _start_stand_in(self, join: calls.Join, frozen_seconds: float) -> None:
@@ -79,7 +79,7 @@ class Timeouts:
             self._stand_ins[join.group] = stand_in = _StandIn(self._proxy, join)
             self._proxy.services.start(stand_in.stay(frozen_seconds))
 
-    def _is_dispensable(self) -> bool:
+    def _can_exclude_without_losing_state(self) -> bool:
         """Return whether this frozen process can be excluded without losing any group's state.
 
         One of its sessions must have timed out. Also, every group whose state it has needs a healthy member with that
