@@ -17,28 +17,35 @@ from vsync.node.durability.marks import Known, Mark, position
 
 
 class Fate(StrEnum):
-    """How the log of a joiner relates to the group."""
+    """The result of comparing a joiner's log with the running group, which decides what happens to the log."""
 
-    CONTAINED = "contained"  # the group has all that was acknowledged in it, and it needs no copy
-    UNACKNOWLEDGED = "unacknowledged"  # it has further updates, of which nobody was told
-    GIVEN_UP = "given up"  # it may have further updates, which a forced quorum has given up
+    CONTAINED = "contained"  # the group has all the log's acknowledged updates, so no backup is needed
+    UNACKNOWLEDGED = "unacknowledged"  # the log has extra updates, which were never acknowledged
+    GIVEN_UP = "given up"  # the log may have extra updates, which a forced quorum has given up
     AHEAD = "ahead"  # the group was restarted from an older log, which was not known to suffice
-    LOST = "lost"  # it proves that the group was restarted from a log that only seemed to suffice
+    LOST = "lost"  # the log proves that the group was restarted from a log that only seemed to suffice
     UNLOGGED = "unlogged"  # the group has run without logs
 
     @property
     def is_refused(self) -> bool:
-        """Whether the member fails, and leaves its log as it is."""
+        """Whether the joiner must fail and leave its log untouched, because joining could destroy acknowledged
+        updates.
+        """
         return self in (Fate.AHEAD, Fate.LOST, Fate.UNLOGGED)
 
     @property
     def is_copied(self) -> bool:
-        """Whether the member keeps a copy of its log before it writes."""
+        """Whether the joiner saves a backup copy of its old log before it overwrites the log with the group's state."""
         return self in (Fate.UNACKNOWLEDGED, Fate.GIVEN_UP)
 
 
 def fate_of(log: Mark, group: Mark, known: Known) -> Fate:
-    """Compare the log of a joiner with its group.  Spec: DurabilityDecisions!Fate."""
+    """Decide what happens to a joiner's log, by comparing it with the state of the running group.
+
+    ``log`` and ``group`` say how far each goes. ``known`` has the watermarks of the service.
+
+    Spec: DurabilityDecisions!Fate.
+    """
     if not is_ahead(log, group):
         return Fate.GIVEN_UP if is_overruled(log, group) else Fate.CONTAINED
     sources = replacing(log, group)
@@ -54,10 +61,10 @@ def fate_of(log: Mark, group: Mark, known: Known) -> Fate:
 
 
 def is_ahead(log: Mark, group: Mark) -> bool:
-    """Whether a joiner's log may have updates that the group lacks.
+    """Return whether a joiner's log may have updates that the running group lacks.
 
-    Views are compared before updates: a member that failed may have logged updates which the survivors never got, and
-    of which nobody was told.
+    Views are compared before counts of updates. A member that failed may have logged updates which the survivors never
+    got, and which were never acknowledged.
     """
     if not log.updates:
         return False
@@ -72,10 +79,10 @@ def is_ahead(log: Mark, group: Mark) -> bool:
 
 
 def is_overruled(log: Mark, group: Mark) -> bool:
-    """Whether a log is of the start that a forced quorum has ended.
+    """Return whether a joiner's log comes from the run of the service that a forced quorum has ended.
 
-    It may be from the other side of a partition, which has counted its own views and updates. So however short it is,
-    it may have acknowledged updates that the group lacks.
+    Such a log may be from the other side of a partition, which has counted its own views and updates. So however short
+    the log is, it may have acknowledged updates that the group lacks.
     """
     earlier = [source for source in group.restarts if source.starts < group.era]
     # `earlier[-1]` is the start from which the present era began.
@@ -83,7 +90,11 @@ def is_overruled(log: Mark, group: Mark) -> bool:
 
 
 def replacing(log: Mark, group: Mark) -> list[Mark]:
-    """The logs that sufficed, and from which the group was restarted in place of this one."""
+    """Return the logs from which the group was restarted instead of the joiner's log.
+
+    The result has only logs that were known to have every acknowledged update. If there is none, the joiner's extra
+    updates may have been acknowledged.
+    """
     sources = []
     for source, after in pairwise((*group.restarts, group)):
         is_skipped = source.starts < log.starts < after.starts  # a start that failed before any view was covered
@@ -93,16 +104,19 @@ def replacing(log: Mark, group: Mark) -> list[Mark]:
 
 
 def proves_loss(log: Mark, source: Mark) -> bool:
-    """Whether a log shows that the source did not suffice after all, because a later view was covered.
+    """Return whether a joiner's log shows that a restart of the group may have lost acknowledged updates.
 
-    That happens when a disk is put back to an older copy, which has an older watermark, too. The counts of updates say
-    nothing here: the source may end in updates that no other member got.
+    ``source`` describes the log from which the group was restarted. The evidence is that ``log`` records a later view
+    in which updates could be acknowledged. This happens when a disk is rolled back to an older copy, which has an older
+    watermark too.
+
+    Counts of updates prove nothing here, since the source may end in updates that no other member got.
     """
     return position(source) < log.covered
 
 
 def may_be_same_start(one: Mark, other: Mark) -> bool:
-    """Whether two marks may be of the same start of the group."""
+    """Return whether two logs may have been written in the same run of the service, with no restart between them."""
     # Without watermarks, two starts can have one number, so the starters are compared too. The logs of early releases
     # do not say who has made a start.
     return one.starts == other.starts and (one.starter == other.starter or not one.starter or not other.starter)

@@ -1,4 +1,4 @@
-"""Whether a change of the list of nodes would endanger the data of a service.
+"""Decides whether removing or promoting a node would endanger the data of a service.
 
 Suppose that the nodes a, b, c and d hold a log, and that c and d have been down while a and b acknowledged updates. If
 a were removed now, c and d would be a majority without those updates. So the removal waits until half of the remaining
@@ -22,17 +22,20 @@ from vsync.types import Address
 
 @frozen(kw_only=True)
 class Copies:
-    """What a node has heard about the copies of one service. Nodes are named by their addresses."""
+    """What a node knows about which nodes have the state or the log of one service.
+
+    Nodes are identified by their addresses.
+    """
 
     logged: bool  # whether the service has a watermark
     states: frozenset[str]  # the nodes whose members have its state in memory
     latest: frozenset[str]  # the running nodes whose logs reach the watermark
-    holders: frozenset[str]  # the voters that have a log, or were never heard
+    holders: frozenset[str]  # the voters that have a log, or that this node has never heard from
     listed: frozenset[str]  # all nodes of the present list
     strict: bool  # whether an update needs half of the holders
 
     def as_json(self) -> dict[str, Any]:
-        """The copies as the specification has them."""
+        """Return this object as JSON, in the form that the TLA+ specification uses."""
         nodes = {"states": self.states, "latest": self.latest, "holders": self.holders, "listed": self.listed}
         return {name: sorted(each) for name, each in nodes.items()} | {"logged": self.logged, "strict": self.strict}
 
@@ -48,7 +51,7 @@ class Risk(StrEnum):
 
 
 def removal_risk(node: str, copies: Copies) -> Risk:
-    """Decide whether a node may be removed, and return the reason if not."""
+    """Return how removing ``node`` would endanger the data of a service, or ``Risk.NONE`` if the removal is safe."""
     staying = copies.listed - {node}
     if node in copies.states and copies.states.isdisjoint(staying):
         return Risk.ONLY_STATE
@@ -64,16 +67,20 @@ def removal_risk(node: str, copies: Copies) -> Risk:
 
 
 def may_promote(node: str, copies: Copies, waited: bool) -> bool:
-    """Decide whether a learner may become a voter.
+    """Return whether the learner ``node`` may become a voter, as far as one service is concerned.
 
-    If it has the state only in memory, it would count as a holder without a log. It waits, but not for ever: the
-    service may no longer have logs.
+    A learner that has the state of a logged service only in memory must wait. Otherwise it would count in the service's
+    quorums without having a log. ``waited`` says that the wait has timed out, which allows the promotion anyway, since
+    the service may no longer write logs.
     """
     return waited or not copies.logged or node not in copies.states or node in copies.latest
 
 
 class ListChanges:
-    """The steps in which a node agrees to a change, for one service. They change no variable."""
+    """Records that a node has agreed to a removal or a promotion, as far as one service is concerned.
+
+    The methods only assert that the change is safe, and produce a step that can be checked against the specification.
+    """
 
     def __init__(self, who: Address, node: str, service: str, *, recording: bool = False) -> None:
         self.who = who  # the site under whose name the steps are recorded
@@ -82,17 +89,17 @@ class ListChanges:
         self.recording = recording  # whether each action adds a record of itself to its effects
 
     def snapshot(self) -> dict[str, Any]:
-        """What a recorded step has besides its arguments."""
+        """Return the state to record with each step, which is only the name of the service."""
         return {"service": self.service}
 
     @action("Durability!Remove")
     def remove(self, m: str, copies: Copies) -> list[ActionTaken]:
-        """Agree to the removal of node m."""
+        """Record that this node agrees to the removal of node ``m``, and assert that the removal is safe."""
         assert removal_risk(m, copies) is Risk.NONE
         return []
 
     @action("Durability!Promote")
     def promote(self, copies: Copies, waited: bool) -> list[ActionTaken]:
-        """Agree to become a voter."""
+        """Record that this learner agrees to become a voter, and assert that the promotion is safe."""
         assert may_promote(self.node, copies, waited)
         return []

@@ -1,4 +1,4 @@
-"""The mark of a log, which says how far it goes, and the watermarks with which it is compared.
+"""``Mark``, which says how far a log goes, and the watermarks with which a log is compared.
 
 Spec: DurabilityDecisions (NoMark, NothingKnown).
 """
@@ -13,14 +13,14 @@ from msgspec import Struct
 RESTARTS_MAX: Final = 32
 """How many restarts a ``Mark`` remembers."""
 VIEW_BITS: Final = 32
-"""A *position* is one number for a start and a view of that start. The view is in so many low bits."""
+"""How many low bits of a position hold the view's number. The higher bits hold the number of the start."""
 
 
 class KnownHolders(Struct, frozen=True, array_like=True):
-    """The nodes that a log has seen in covered views.
+    """The nodes that a log has seen as members of views in which updates could be acknowledged.
 
-    While the list of nodes stays the same, every later view has them as holders. That matters only if the watermarks
-    are lost.
+    While the cluster's list of nodes stays the same, every later view counts these nodes in its quorums. A restart
+    relies on this record only if the watermarks are lost.
     """
 
     era: int = 0  # the era in which they were seen
@@ -28,12 +28,12 @@ class KnownHolders(Struct, frozen=True, array_like=True):
     nodes: tuple[str, ...] = ()  # their addresses, sorted
 
     def as_json(self) -> dict[str, Any]:
-        """The record as the specification has it."""
+        """Return this object as JSON, in the form that the TLA+ specification uses."""
         return {"era": self.era, "version": self.version, "nodes": list(self.nodes)}
 
 
 class Content(Struct, frozen=True, omit_defaults=True):
-    """What a log says of its data. The choice of the log for a restart does not depend on it."""
+    """Metadata about the states that a log contains. It does not affect which log is chosen for a restart."""
 
     tools: tuple[str, ...] = ()  # the states that are enabled or retained, and so none that is pending
     # Only for the checkpoint of a clean stop: whether the members that stayed are known to have all its updates.
@@ -43,7 +43,10 @@ class Content(Struct, frozen=True, omit_defaults=True):
 
 
 class Mark(Struct, frozen=True, omit_defaults=True):
-    """How far a log or a replica goes. It is stored in logs and backups, so its fields keep their names."""
+    """Says how far a log or a replica goes, and through which restarts it got there.
+
+    Logs and backups store this structure, so its fields must not be renamed.
+    """
 
     starts: int = 0  # the number of the group's latest start
     view: int = 0  # the number of the view, counted from that start
@@ -60,22 +63,26 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     may_be_short: bool = False  # the log has lost the record of its progress, so it may lack its end
     covered: int = 0  # only for a log: the position of the latest view that its member saw covered
     known_holders: KnownHolders = KnownHolders()  # only for a log; older releases have recorded none
-    # Likewise. A sixteenth field would change the encoding of every mark, which stored journals have.
+    # Only for a log. These fields are nested, because a sixteenth field here would change the encoding of every mark,
+    # and stored journals contain marks.
     content: Content = Content()
 
     @property
     def is_restored(self) -> bool:
-        """Whether ``vsync restore`` has written the log, and no member since."""
+        """Whether ``vsync restore`` has created the log, and no member has written to it since."""
         return bool(self.starts) and not self.nodes
 
     @property
     def reach(self) -> tuple[int, int, int]:
-        """What is compared to tell which of two logs goes farther.  Spec: DurabilityDecisions!Shorter."""
+        """The sort key by which logs are compared: the log with the greater key goes farther.
+
+        Spec: DurabilityDecisions!Shorter.
+        """
         # Views count before updates. A member that failed early may have logged more updates, which no survivor got.
         return self.starts, self.view, self.updates
 
     def as_json(self) -> dict[str, Any]:
-        """The mark as the specification has it."""
+        """Return this object as JSON, in the form that the TLA+ specification uses."""
         return self._common() | {
             "nodes": list(self.nodes),
             "holders": list(self.holders),
@@ -94,7 +101,7 @@ class Mark(Struct, frozen=True, omit_defaults=True):
 
 @frozen
 class Known:
-    """The watermarks of a service. All nodes keep them, outside the logs."""
+    """The watermarks of a logged service, which show how far it has got. All nodes store them, outside the logs."""
 
     view: int = 0  # the position of the latest view in which an update may have been acknowledged
     starts: int = 0  # the number of the latest start
@@ -103,37 +110,45 @@ class Known:
 
     @property
     def is_trusted(self) -> bool:
-        """Whether nothing was acknowledged beyond ``view``. A doubt ends when that is raised again."""
+        """Whether a restart can rely on the watermark ``view``: no update was acknowledged in any later view.
+
+        This is false if no start is recorded. It is also false after the watermarks were found to be possibly stale,
+        until ``view`` is raised again.
+        """
         # Without any start, the service is new or the watermarks were lost, and a node cannot tell which.
         return self.starts > 0 and (self.doubted == 0 or self.view > self.doubted)
 
     @property
     def last_start(self) -> int:
-        """The greatest start that either watermark shows."""
+        """The number of the service's latest start, according to whichever of the two watermarks is further ahead."""
         return max(self.starts, self.view >> VIEW_BITS)
 
     def as_json(self) -> dict[str, Any]:
-        """The watermarks as the specification has them."""
+        """Return this object as JSON, in the form that the TLA+ specification uses."""
         return {"view": as_pair(self.view), "starts": self.starts, "doubted": as_pair(self.doubted), "era": self.era}
 
 
 def position(mark: Mark) -> int:
-    """The start and the view of a mark in one number, which a watermark can hold."""
+    """Pack the start number and the view number of ``mark`` into one integer, which a watermark can store."""
     return mark.starts << VIEW_BITS | mark.view
 
 
 def as_pair(position: int) -> list[int]:
-    """The start and the view of a position."""
+    """Unpack a position into ``[start number, view number]``."""
     return list(divmod(position, 1 << VIEW_BITS))
 
 
 def reaches(mark: Mark, known: Known) -> bool:
-    """Whether a log has the latest view in which an update may have been acknowledged."""
+    """Return whether a log goes as far as the latest view in which an update may have been acknowledged."""
     return position(mark) >= known.view
 
 
 def restarted(mark: Mark, starts: int, starter: str, *, sufficed: bool = False) -> Mark:
-    """The mark of a group that continues from this one with a new start."""
+    """Return the ``Mark`` of a group that is restarted from the log that ``mark`` describes.
+
+    ``starts`` is the number of the new start, and ``starter`` names the process that makes it. ``sufficed`` says that
+    the log is known to have every acknowledged update.
+    """
     source = Mark(mark.starts, mark.view, mark.updates, starter=mark.starter, sufficed=sufficed)
     return Mark(
         starts,

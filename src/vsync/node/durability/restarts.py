@@ -1,6 +1,7 @@
 """How a logged service restarts after all its members have failed: from which log, and with which number.
 
-Members that find no group meet in a lobby, and show each other their marks. Normally the watermark decides: a log that
+Members that find no group wait in a *lobby*, a group of their own, and show each other how far their logs go.
+Normally the watermark decides: a log that
 reaches it has every acknowledged update, and one that falls short restarts the group only if an operator says so. If
 the watermarks themselves may be lost, the logs have to vouch for each other.
 
@@ -26,23 +27,23 @@ SHORT: Final = "the latest log may lack its end, because its file SERVICE.log.sq
 UNRECORDED: Final = "the watermarks may be lost, and no log shows which nodes of the present list have held the service"
 
 Marks = Mapping[str, Mark]
-"""The marks of the members in a lobby, by their nodes."""
+"""How far the log of each waiting member goes, by the address of the member's node."""
 
 
 @frozen(kw_only=True)
 class Survey:
-    """What a member has learnt in the lobby."""
+    """All that a member knows when it decides whether its service may restart: the logs, watermarks and nodes."""
 
     marks: Marks  # the mark of each member's log, by node
     known: Known  # the watermarks of the service
     listing: Listing  # the list of nodes
     running: frozenset[str] = frozenset()  # the nodes that are up, with or without a member
-    waited: bool = False  # whether it has given their members some time to come
+    waited: bool = False  # whether the members of the running nodes have had some time to arrive
     forced: bool = False  # whether an operator lets exactly these members restart
     clock: int = 0  # the wall clock, in microseconds
 
     def as_json(self) -> dict[str, Any]:
-        """The survey as the specification has it."""
+        """Return this object as JSON, in the form that the TLA+ specification uses."""
         return {
             "marks": {node: mark.as_json() for node, mark in self.marks.items()},
             "known": self.known.as_json(),
@@ -56,7 +57,7 @@ class Survey:
 
 @frozen
 class RestartVerdict:
-    """The decision about a restart: who makes it, or else why it has to wait."""
+    """The decision about restarting a service: which node does it, or else why the restart has to wait."""
 
     first: str = ""  # the node that restarts the group; empty if none may
     missing: frozenset[str] = frozenset()  # the absent nodes that it waits for
@@ -67,7 +68,10 @@ class RestartVerdict:
 
 
 def verdict_on(survey: Survey) -> RestartVerdict:
-    """Decide who restarts the group.  Spec: DurabilityDecisions!Restarts."""
+    """Decide which node restarts the service from its log, or why the restart has to wait.
+
+    Spec: DurabilityDecisions!Restarts.
+    """
     marks = usable(survey)
     if survey.forced:
         # A log of another history is better than none, if the operator insists.
@@ -78,7 +82,10 @@ def verdict_on(survey: Survey) -> RestartVerdict:
 
 
 def by_the_watermark(marks: Marks, survey: Survey) -> RestartVerdict:
-    """Decide while the watermarks are trusted: one whole log that reaches them suffices."""
+    """Decide which node restarts the service, in the normal case that the watermarks are reliable.
+
+    One complete log that goes as far as the view watermark is enough.
+    """
     missing = missing_from(marks, survey.listing)
     reaching = [mark for mark in marks.values() if reaches(mark, survey.known)]
     # An update may have been acknowledged in a view that none of these logs has.
@@ -93,7 +100,10 @@ def by_the_watermark(marks: Marks, survey: Survey) -> RestartVerdict:
 
 
 def awaited(marks: Marks, survey: Survey) -> frozenset[str]:
-    """The absent nodes that are worth waiting for: their logs could show that the best one here is an older copy."""
+    """Return the absent nodes that a restart should wait for, although a log at hand reaches the watermark.
+
+    Their logs could show that the best log at hand comes from an older copy of a disk.
+    """
     best, listing, undamaged = best_of(marks), survey.listing, undamaged_of(survey.marks)
     counted = listing.counted(best) or listing.expected(marks)
     if listing.strict and len(undamaged) < len(marks) and not is_majority(undamaged, counted):
@@ -109,7 +119,7 @@ def awaited(marks: Marks, survey: Survey) -> frozenset[str]:
 
 
 def by_the_logs(marks: Marks, known: Known, listing: Listing) -> RestartVerdict:
-    """Decide who restarts the group while the watermarks are lost or in doubt.
+    """Decide from the logs alone which node restarts the service, because the watermarks are lost or may be stale.
 
     Spec: DurabilityDecisions!SufficesByTheLogs.
     """
@@ -144,13 +154,15 @@ def by_the_logs(marks: Marks, known: Known, listing: Listing) -> RestartVerdict:
 
 
 def sure_holders(marks: Marks, listing: Listing) -> frozenset[str]:
-    """The nodes that count as holders in any view that was covered after these logs.
+    """Return the nodes that certainly count in the quorums of any view later than these logs.
 
-    The holders in the farthest log would not do. Suppose that c joins a and b, and that only b and c log that view.
-    Then a can restart alone, as half of the holders that it knows. So b and c are no majority.
+    A restart without watermarks needs a majority of these nodes. The nodes that the farthest log records would not do.
+    Suppose that c joins a and b, and that only b and c log that view. Then a can restart alone, as half of the nodes
+    that it knows. So b and c are no majority.
 
-    Nor does a record from before a change of the list help: nodes may have been added, acknowledged updates, and been
-    removed again. A cluster that keeps no list counts its versions from 0 at each start.
+    Records from before a change of the cluster's list of nodes are ignored. Nodes may since have been added,
+    acknowledged updates, and been removed again. A cluster that does not store its list counts the versions from 0 at
+    each start.
     """
     era, nodes = best_of(marks).era, set[str]()
     for mark in marks.values():
@@ -160,47 +172,59 @@ def sure_holders(marks: Marks, listing: Listing) -> frozenset[str]:
 
 
 def is_new(marks: Marks, known: Known) -> bool:
-    """Whether the service has never run, or has failed as it began."""
+    """Return whether the service has never run, or failed during its first start before any update."""
     return best_of(marks).reach <= (1, 1, 0) and not known.starts and is_majority(undamaged_of(marks), marks)
 
 
 def usable(survey: Survey) -> Marks:
-    """Take the logs from before a restore for empty ones. They belong to another history, however long they are."""
+    """Return the marks of the waiting members, with each log from before a restore treated as empty.
+
+    Such a log belongs to an abandoned history, however long it is.
+    """
     return {node: Mark() if is_foreign(mark, survey.known) else mark for node, mark in survey.marks.items()}
 
 
 def is_foreign(mark: Mark, known: Known) -> bool:
-    """Whether a log is from before a restore."""
+    """Return whether a log dates from before the latest restore from a backup, and so must not be used."""
     return mark.starts < known.era and not mark.is_restored
 
 
 def worth(mark: Mark, known: Known) -> tuple[object, ...]:
-    """What is compared to choose among the logs at one node. An empty log that replaces a damaged one has its say."""
+    """Return the sort key for choosing among several logs of a service at one node. The greatest key wins.
+
+    Among empty logs, one that replaces a damaged log wins, so that the restart learns of the damage.
+    """
     return not is_foreign(mark, known), mark.reach, not mark.may_be_short, mark.replaces_damaged
 
 
 def undamaged_of(marks: Marks) -> list[str]:
-    """The nodes that have not set a damaged log aside."""
+    """Return the nodes in ``marks``, except those whose log is an empty replacement for a damaged one."""
     return [node for node, mark in marks.items() if not mark.replaces_damaged]
 
 
 def farthest_of(marks: Marks) -> str:
-    """The node whose log goes farthest. Of several, all members choose the same."""
+    """Return the node whose log goes farthest. All members break a tie in the same way."""
     return max(sorted(marks), key=lambda node: marks[node].reach)
 
 
 def best_of(marks: Marks) -> Mark:
-    """The mark that goes farthest."""
+    """Return the ``Mark`` of the log that goes farthest."""
     return marks[farthest_of(marks)]
 
 
 def missing_from(marks: Marks, listing: Listing) -> frozenset[str]:
-    """The members of the last logged view that are not in the lobby. They may have logged more."""
+    """Return the nodes of the last logged view that are absent from ``marks``. Their logs may go farther.
+
+    If the best log records no view, as in a new service, this returns the absent nodes that a first start waits for.
+    """
     return frozenset(best_of(marks).nodes or listing.expected(marks)).difference(marks)
 
 
 def last_to_fail(marks: Marks, listing: Listing) -> str:
-    """Return the node whose log goes farthest. If nobody is missing, the oldest member wins a tie."""
+    """Return the node whose log goes farthest, and which should therefore restart the service.
+
+    If all members of the last logged view are present, the oldest member wins a tie.
+    """
     best = best_of(marks)
     if not missing_from(marks, listing):
         # All members of the lobby must choose alike, also those of the last release.
@@ -214,7 +238,7 @@ def last_to_fail(marks: Marks, listing: Listing) -> str:
 
 
 def reloaded(log: Mark, survey: Survey, starter: str) -> Mark:
-    """The mark of the group that is restarted from this log."""
+    """Return the ``Mark`` with which the group begins when the process ``starter`` restarts it from ``log``."""
     starts = next_starts(log, survey)
     # Joiners with longer logs later read `sufficed` to tell whether their further updates can have been acknowledged.
     mark = restarted(log, starts, starter, sufficed=survey.known.is_trusted and not survey.forced)
@@ -223,12 +247,18 @@ def reloaded(log: Mark, survey: Survey, starter: str) -> Mark:
 
 
 def starts_at_restart(survey: Survey) -> int:
-    """The watermark of the starts once a member has decided to restart. A raise uses up the order of an operator."""
+    """Return the value that the start watermark has once a member has decided to restart the service.
+
+    A forced recovery adds one to the watermark, so that the operator's order cannot apply to a later restart.
+    """
     return survey.known.starts + 1 if survey.forced else survey.known.starts
 
 
 def next_starts(log: Mark, survey: Survey) -> int:
-    """Return a number that no earlier start has had, even one that nobody present knows of."""
+    """Return the number for a new start of the service.
+
+    No earlier start has had this number, not even a start that only absent nodes know of.
+    """
     known = survey.known
     used = max(known.last_start, starts_at_restart(survey))  # a start with that number could not be claimed
     last = max(log.starts, used, survey.listing.era)  # members use the era of a forced quorum as a start
@@ -239,17 +269,24 @@ def next_starts(log: Mark, survey: Survey) -> int:
 
 
 def starts_over(log: Mark, survey: Survey) -> bool:
-    """Whether a start gives up a part of the past, as a forced recovery and a restore do."""
+    """Return whether this restart may give up acknowledged updates, as after a forced recovery or a restore."""
     return survey.forced or log.is_restored
 
 
 def begins_era(log: Mark, survey: Survey) -> bool:
-    """Whether a start begins an era, also for a quorum that was forced while the service was down."""
+    """Return whether this restart of the service begins a new era.
+
+    It does after a forced recovery or a restore, and if a quorum was forced while the service was down.
+    """
     return starts_over(log, survey) or log.starts < survey.listing.era
 
 
 def holders_at_start(log: Mark, survey: Survey) -> tuple[str, ...]:
-    """The holders of a restarted group. A forced one has given up the absent logs, so it does not count on them."""
+    """Return the nodes that count as having a copy of the log once the service has restarted.
+
+    Normally absent nodes still count. A forced recovery has given up their logs, so only the present nodes count after
+    it.
+    """
     holders = set(survey.marks)
     if not survey.forced:
         # The absent holders stay holders. Otherwise the few that restart could acknowledge updates on too few disks.
@@ -258,19 +295,22 @@ def holders_at_start(log: Mark, survey: Survey) -> tuple[str, ...]:
 
 
 def view_at_start(log: Mark, known: Known) -> int:
-    """Return the watermark of the views after a restart from this log."""
+    """Return the value that the view watermark must have after a restart from ``log``."""
     # Lost watermarks are trusted again after the restart, so they must catch up with the log first. Otherwise the
     # watermark stays: raised to a log that no other node has, it could leave the service waiting for that node forever.
     return known.view if known.starts else max(known.view, position(log))
 
 
 def first_starts(known: Known) -> int:
-    """The number of the first start of a running service that gets its logs."""
+    """Return the start number for a service that has been running without logs, and now begins to write them."""
     return max(known.last_start, known.era) + 1
 
 
 def restored(mark: Mark, known: Known, starter: str) -> Mark:
-    """The mark of the log that a restore writes. It names no nodes, because the new cluster may have any."""
+    """Return the ``Mark`` for the log that a restore writes from a backup.
+
+    The result names no nodes, because the new cluster may consist of other nodes.
+    """
     if not reaches(mark, known):  # the new cluster would wait for a better log
         mark = restarted(mark, max(mark.starts, known.last_start) + 1, starter)
     return replace(mark, nodes=(), holders=(), covered=0)

@@ -1,4 +1,4 @@
-"""The rule by which a sick member or node stays out, and for how long. This state machine does no I/O.
+"""Decides when a slow or failing member or node leaves, and when it returns. This state machine does no I/O.
 
 An update waits for all members of a logged service, and a new session for all nodes of the view, so the worst of them
 would set the pace. Therefore whoever lags far behind the others leaves, if a healthy majority remains. It returns once
@@ -32,28 +32,28 @@ from vsync.node.values.sick_members import HUNG_SECONDS
 TICK_SECONDS: Final = 0.25
 """How often a lag is sampled. Ticks that a paused process misses are not made up for, so a pause is no lag."""
 SLOW_SECONDS: Final = 0.1
-"""A shorter wait is never a reason to stay out, however fast the others are."""
+"""A member or node that delays the others by less than this never has to leave, however fast they are."""
 FACTOR: Final = 5
-"""Somebody is *far* behind another if it takes so many times as long."""
+"""A member or node is *far behind* another if it takes at least this many times as long."""
 MEMORY_SECONDS: Final = 10
-"""How long a slow wait is remembered. So nobody leaves just after a time in which all have been slow."""
+"""How long a slow operation is remembered. This keeps a member from leaving just after all have been slow."""
 HICCUP_SECONDS: Final = 2
-"""Slow waits with fast ones between them may add up to so much more than slow waits in a row."""
+"""The extra delay that is tolerated if slow operations alternate with fast ones, instead of coming in a row."""
 STRIKES_FOR_PROBATION: Final = 3
-"""A member may be restarted twice in quick succession. The third time, it is flapping.
+"""After how many departures in quick succession a member counts as flapping, and has to wait before it returns.
 
-One that says why it departs is known to be sick, so it gets all these strikes at once.
+A member that announces why it leaves is known to be sick, so it gets this many strikes at once.
 """
 PROBATION_SECONDS_MIN, PROBATION_SECONDS_MAX = 2, 60
 STABLE_SECONDS: Final = 60
-"""A record is forgiven after so long without a sign of the sickness."""
+"""After this long without a sign of sickness, the past departures of a member or node are forgotten."""
 
 
 class Lag:
-    """The measure of how long somebody keeps the others waiting.
+    """Measures how long a member or node keeps the others waiting, for example for its disk writes.
 
     Args:
-        patience_seconds: It *lags* once its slow waits in a row add up to this.
+        patience_seconds: The member or node *lags* once consecutive slow waits add up to this.
         slow_seconds: A wait is *slow* from this length on.
         tick_seconds: How often ``ticked`` is called.
     """
@@ -68,24 +68,29 @@ class Lag:
         self._waits = deque[float | None](maxlen=ticks)  # one for each tick, the newest first
 
     def ticked(self, wait_seconds: float | None) -> None:
-        """Note the current wait. 0 ends a lag; None (idle) changes nothing.  Spec: Sickness!Lag, Sickness!CatchUp."""
+        """Record one sample: how long the current or latest operation has taken.
+
+        A fast sample, such as 0, ends a lag. None means that there was no operation to measure, and does not end a lag.
+
+        Spec: Sickness!Lag, Sickness!CatchUp.
+        """
         self._waits.appendleft(wait_seconds)
         if wait_seconds is not None:
             self.latest_seconds = wait_seconds
 
     @property
     def worst_seconds(self) -> float:
-        """The longest wait that is remembered.  Spec: Sickness!Forget."""
+        """The longest wait among the recent samples.  Spec: Sickness!Forget."""
         return max([self.latest_seconds, *filter(None, self._waits)])
 
     @property
     def is_lagging(self) -> bool:
-        """Whether its slow waits have used up the patience. The first fast wait ends that."""
+        """Whether recent slow waits add up to ``patience_seconds``. The first fast wait makes this false again."""
         return self.usual_seconds > 0
 
     @property
     def usual_seconds(self) -> float:
-        """How long its slow waits usually take, if it lags; otherwise 0."""
+        """The median length of the recent slow waits, or 0 if the member or node is not lagging."""
         if self.latest_seconds < self.slow_seconds:
             return 0
         waits = [each for each in self._waits if each is not None]
@@ -101,32 +106,42 @@ class Lag:
 
 @frozen(kw_only=True)
 class Record:
-    """All that is held against a member or a node."""
+    """The recent departures of a member or node, which determine how long it must wait before it returns."""
 
-    strikes: int = 0  # its departures
-    cause: str = ""  # of the last departure; empty unless that puts it on probation
+    strikes: int = 0  # how many departures count against it
+    cause: str = ""  # the cause of the last departure; empty unless that departure leads to a probation
     is_out: bool = True
     since: float = 0  # when it has last returned, departed or asked to return
 
     @property
     def probation_seconds(self) -> float:
-        """How long it has to be well before it returns. Nobody waits without a cause.  Spec: Sickness!Probation."""
+        """How long the member or node has to be healthy before it may return.
+
+        The time doubles with each relapse, up to a limit. It is 0 if no cause of sickness is recorded.
+
+        Spec: Sickness!Probation.
+        """
         relapses = max(0, self.strikes - STRIKES_FOR_PROBATION)
         return min(PROBATION_SECONDS_MIN << relapses, PROBATION_SECONDS_MAX) if self.cause else 0
 
 
 @frozen(kw_only=True)
 class Others:
-    """What somebody who may have to stay out has found out about the rest. The collections have addresses of nodes."""
+    """What a slow member or node knows about its peers when it decides whether to leave or to return.
 
-    holders: Collection[str]  # those among which a majority is counted
-    healthy: Collection[str]  # those known to be well. Unless they are a majority, the others cannot spare it
-    present: Collection[str] = ()  # those that take part, however well they do
+    The collections contain the addresses of nodes.
+    """
+
+    holders: Collection[str]  # the nodes among which a majority is counted
+    healthy: Collection[str]  # the nodes known to be healthy; the slow one may leave if they are a majority
+    present: Collection[str] = ()  # the nodes that take part, healthy or not
     write_seconds: float = 0  # the slowest of their recent writes
 
 
 class SicknessMachine:
-    """One member or node: whether it leaves, whether it may return, and the records that it keeps.
+    """Decides whether one member or node leaves because it is slow, and when it may return.
+
+    The machine also counts the departures of each node.
 
     Args:
         lag: Its own lag, which the driver samples.
@@ -137,37 +152,53 @@ class SicknessMachine:
         self.lag = lag
         self.may_be_leaving = False  # while it awaits the answers to ``ask``, and once it has decided to leave
         self._write_seconds_max = write_seconds_max
-        self._well_since: float | None = None  # while it is out
+        self._well_since: float | None = None  # since when it has been healthy, while it is out
         self._records: dict[str, Record] = {}  # by node
         self._announced: dict[str, str] = {}  # by node: why it is about to depart
 
     # -- Leaving --------------------------------------------------------------------------------
 
     def is_over_the_limit(self, write_seconds: float) -> bool:
-        """Whether a write takes so long that it leaves without asking."""
+        """Return whether a write has reached ``disk_seconds_max``, so that the writer leaves without asking its
+        peers.
+        """
         return self._write_seconds_max is not None and write_seconds >= self._write_seconds_max
 
     def ask(self) -> float:
-        """Return the lag against which the others are to vouch; 0 if there is nothing to ask.  Spec: Sickness!Ask."""
+        """Begin to consider leaving, if this member or node lags.
+
+        Returns the usual delay in seconds, which the caller sends to the peers so that they can confirm being much
+        faster. Returns 0 if there is no lag, or if ``disk_seconds_max`` decides instead of the peers.
+
+        Spec: Sickness!Ask.
+        """
         self.may_be_leaving = self._write_seconds_max is None and self.lag.is_lagging
         return self.lag.usual_seconds if self.may_be_leaving else 0
 
     def may_vouch(self, asker_seconds: float, own_seconds: float) -> bool:
-        """Whether it is far ahead of one that asks, now and in all that it remembers.  Spec: Sickness!MayVouch."""
+        """Return whether this member or node can confirm to a lagging peer that it is much faster than the peer.
+
+        The peer leaves if a majority confirms this. ``asker_seconds`` is the peer's delay. It is compared with the
+        current delay here, ``own_seconds``, and with all recent ones.
+
+        Spec: Sickness!MayVouch.
+        """
         # If it vouched while it asks, a and b could each count on the other and on c, and both leave.
         return not self.may_be_leaving and self._is_far_behind(asker_seconds, max(own_seconds, self.lag.worst_seconds))
 
     @property
     def is_hung(self) -> bool:
-        """Whether nothing at all gets done beside it."""
+        """Whether the latest operation has taken so long that the member or node counts as hung, and not just slow."""
         return self.lag.latest_seconds >= HUNG_SECONDS
 
     def answers_received(self, others: Others, *, can_continue: bool = False) -> bool:
-        """Return whether it leaves.  Spec: Sickness!Leave, Sickness!LeaveHung, Sickness!Stay.
+        """Decide from the peers' answers to ``ask`` whether this lagging member or node leaves. True means that it does.
+
+        Spec: Sickness!Leave, Sickness!LeaveHung, Sickness!Stay.
 
         Args:
-            others: The healthy ones are those that have vouched.
-            can_continue: Whether they could acknowledge updates without it. Beside a hung disk, that is enough.
+            others: The peers. Those that have confirmed being much faster count as healthy.
+            can_continue: Whether the peers could acknowledge updates alone. If the disk here hangs, that is enough.
         """
         are_enough = is_majority(others.healthy, others.holders) or (self.is_hung and can_continue)
         self.may_be_leaving = are_enough and self.lag.is_lagging
@@ -178,14 +209,18 @@ class SicknessMachine:
     def examined(
         self, now: float, probe_seconds: float | None, record: Record, others: Others, *, lacks_room: bool = False
     ) -> str:
-        """Return the cause for which it stays out; empty if it may return.  Spec: Sickness!Recover, Sickness!MayReturn.
+        """Decide whether a member or node that has left may return.
+
+        Returns an empty string if it may, and otherwise the reason to stay out, such as "slow_disk".
+
+        Spec: Sickness!Recover, Sickness!MayReturn.
 
         Args:
             now: The time in seconds.
-            probe_seconds: How long a write has just taken; None if it has failed for lack of space.
-            record: Its own record.
-            others: How they do without it. The healthy ones are those that take part and do not lag.
-            lacks_room: Whether its disk is so full that it would leave again.
+            probe_seconds: How long a test write has just taken; None if the write failed for lack of space.
+            record: The past departures of this member or node.
+            others: The state of the peers. Those that take part and do not lag count as healthy.
+            lacks_room: Whether the disk is so full that the member or node would have to leave again.
         """
         if probe_seconds is None or lacks_room:
             symptom = "full_disk"
@@ -213,7 +248,12 @@ class SicknessMachine:
         self._announced[node] = cause
 
     def view_changed(self, now: float, nodes: Collection[str]) -> None:
-        """Note that exactly these nodes take part.  Spec: Sickness!Strike, Sickness!Return."""
+        """Update the records for a new view, which consists of ``nodes``.
+
+        Each node that has dropped out gets a strike, which is a departure that counts towards a probation.
+
+        Spec: Sickness!Strike, Sickness!Return.
+        """
         for node in {*nodes, *self._records}:
             record = self.record_of(now, node)
             if record.is_out and node in nodes:
@@ -226,13 +266,19 @@ class SicknessMachine:
                 self._well_since = None  # a node keeps its own record, and its last probation must not count again
 
     def asked_to_return(self, now: float, node: str) -> Record:
-        """Return the record of a node whose member wants to join. A crash loop that goes on is not forgiven."""
+        """Note that the member at ``node`` wants to rejoin, and return the record of its past departures.
+
+        Each request renews the record, so that the record does not expire during a crash loop.
+        """
         if (record := self.record_of(now, node)).is_out:
             self._records[node] = evolve(record, since=now)
         return record
 
     def record_of(self, now: float, node: str) -> Record:
-        """Return the record of a node, which is blank once it is forgiven.  Spec: Sickness!Forgive."""
+        """Return the record of a node's recent departures. The record is blank once they have expired.
+
+        Spec: Sickness!Forgive.
+        """
         record = self._records.get(node, Record())
         # One that has said why it leaves is sick until it is back. One that flaps and falls silent has been stopped.
         is_still_sick = record.is_out and record.cause not in ("", "flapping")

@@ -17,10 +17,24 @@ they know that C may have continued, and wait for it.
 In a cluster with a logged service, sites are *bound*: C gets no lease without half of the listed voters. Once the nodes
 have stored that, the cluster is *guarded*, and any majority may restart it.
 
+The code uses these further terms:
+
+- A node *seeks* while it looks for a system. It *pledges* itself by promising to start in one proposed system, and in
+  no other. The *founders* are the nodes that start a system together.
+- A node is *empty* if it has no stored state. The *first list* is the list of nodes with which a cluster was created.
+- Each system has a *generation*, a number that grows with each restart of the cluster.
+- A node's *record* summarizes its stored votes. The node announces the record while it is *willing* to take part in a
+  restart by a majority. The node *counts* in such a restart only if it has lost no vote that matters.
+- A *witness* answers for an ended site from its stored votes, so that the other sites can still decide the next view.
+  The votes are then said to *testify*. A pledge *seals* the votes, which means that they no longer testify.
+- A node is *strict* if it does not set ``prefer_availability``, and has a data directory or no vote.
+
+The modules are:
+
 - ``machine``: the state machine: its inputs and its actions. Begin here.
 - ``state``: its variables, and the decisions that read them.
 - ``interface``: its phases, what it observes, and its effects.
-- ``stored``: what it keeps across starts.
+- ``stored``: what it stores on disk across restarts.
 - ``discovery``: one attempt: proposing, pledging, and granting incarnations.
 - ``creation``: when nodes with empty data directories may begin a cluster.
 - ``giving_way``: which node leaves the view if a broken link keeps a healthy majority from serving.

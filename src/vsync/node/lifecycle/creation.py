@@ -25,15 +25,19 @@ from vsync.node.values.frames import SILENT_SECONDS_MAX, Hello
 from vsync.node.values.settings import Settings
 
 LISTEN_MS: Final = 500
-"""How long an empty node waits to be dialled, if the others saw its last process end. They dial five times a second."""
+"""How long a node without stored state waits for connections before it may bootstrap a cluster.
+
+This applies if the other nodes saw its last process end. They then try to connect five times a second.
+"""
 RECONNECT_SECONDS: Final = 3
 """The time that another node needs to notice that a connection has timed out, and to open a new one."""
 
 
 def listen_ms(settings: Settings, *, may_be_dialled_late: bool) -> int:
-    """Return how long an empty node waits to be dialled.
+    """Return how long a node without stored state waits for connections before it may bootstrap a cluster.
 
-    A host that dies closes no connection. The other nodes dial it again only when theirs have timed out.
+    The wait lets an existing cluster find the node. ``may_be_dialled_late`` makes it longer: a host that dies closes no
+    connections, so the other nodes reconnect only after a timeout.
     """
     if not may_be_dialled_late:
         return LISTEN_MS
@@ -54,12 +58,18 @@ def check_may_run(settings: Settings) -> None:
 
 
 def has_been_a_site(hello: Hello) -> bool:
-    """Whether a seeking node still has the data directory with which it was in a view."""
+    """Return whether the sender of ``hello`` has stored state which shows that it has been in a view before."""
     return bool(hello.generation or hello.stored or hello.record)
 
 
 def may_create(founders: Collection[Hello]) -> bool:
-    """Whether these nodes may bootstrap a system of the first list.  Spec: Creation!MayCreate."""
+    """Return whether these nodes may bootstrap a cluster whose list of nodes has never changed.
+
+    They may if one of them has been in a view before, or has the setting ``new``. Otherwise each needs a permission,
+    such as ``vsync member init`` gives.
+
+    Spec: Creation!MayCreate.
+    """
     # Nodes of which one has been a site restart a cluster and create none, so they need no permission.
     if any(has_been_a_site(hello) or hello.permission == "lasting" for hello in founders):
         return True

@@ -37,15 +37,21 @@ Hellos = Mapping[int, Hello]
 """The announcements of a node and of those that it hears, by node number."""
 
 CONFIRMATIONS: Final = 2
-"""For how many seconds a node must be in the way. A link that has come back is announced a second late."""
+"""For how many seconds a node must obstruct a majority before it leaves the view.
+
+One second is not enough, because a link that has come back is announced a second late.
+"""
 FIRST_REST: Final = 4
-"""How long a node counts as unfit when it has given way, in units of its patience. The others may have to restart."""
+"""How long a node counts as unfit after it first leaves the view for others, in units of ``patience_seconds``.
+
+The others may need this time to restart the cluster.
+"""
 _NO_NEWS: Final = Links()  # what a node that announces no links means
 
 
 @frozen(kw_only=True)
 class Health:
-    """How a node and its services are doing.
+    """The state of a node's connections, disk and logged services, from which it decides whether to leave the view.
 
     Attributes:
         unreached: The nodes with which it lacks a working connection in either direction.
@@ -61,7 +67,7 @@ class Health:
 
 
 def links_of(hello: Hello) -> Links:
-    """Return what a node announces about its links. One that has nothing to report leaves that out."""
+    """Return the ``Links`` in a node's announcement, or the default if the node had nothing to report."""
     return hello.links or _NO_NEWS
 
 
@@ -71,13 +77,19 @@ def are_linked(one: Hello, other: Hello) -> bool:
 
 
 def can_take_part(hello: Hello) -> bool:
-    """Whether a node is in a view, or could enter one that has no lease."""
+    """Return whether the sender of ``hello`` can be part of a majority that is to resume service.
+
+    The sender must be in a view already, or be admissible to a view whose sites have no lease.
+    """
     # A node that has lost its disk could not: a site without a lease does not admit it (`may_admit`).
     return bool(hello.view or hello.generation or not hello.durable)
 
 
 def majorities(nodes: frozenset[int], hellos: Hellos, voters: int) -> Iterator[frozenset[int]]:
-    """Yield majorities among these nodes in which all reach each other, including all that cannot be extended.
+    """Yield subsets of ``nodes`` that are a majority of the voters, and whose nodes all reach each other.
+
+    Every maximal such subset is yielded, and some smaller ones may be. ``voters`` is the number of voters in the
+    cluster.
 
     Spec: GivingWay!Majorities.
     """
@@ -94,7 +106,10 @@ def majorities(nodes: frozenset[int], hellos: Hellos, voters: int) -> Iterator[f
 
 
 def rank(nodes: frozenset[int], hellos: Hellos) -> tuple[int, int, int, list[int]]:
-    """Return a key by which all nodes find the same majority best.  Spec: GivingWay!Rank."""
+    """Return the sort key of a majority, so that all nodes agree on which majority is best. The greatest key wins.
+
+    Spec: GivingWay!Rank.
+    """
     fit = sum(links_of(hellos[number]).is_fit for number in nodes)
     in_view = sum(bool(hellos[number].view) for number in nodes)
     # Fit nodes count most. Then come those in the view, so that nobody leaves it without a gain, and nodes do not evict
@@ -103,7 +118,12 @@ def rank(nodes: frozenset[int], hellos: Hellos) -> tuple[int, int, int, list[int
 
 
 def choice_of(own: Hello, hellos: Hellos, listed: NodeList) -> tuple[int, ...]:
-    """Return the best majority that a node is in; none if there is none.  Spec: GivingWay!Choose."""
+    """Return the best fully connected majority that includes the sender of ``own``, as node numbers.
+
+    The result is empty if there is no such majority.
+
+    Spec: GivingWay!Choose.
+    """
     voters = numbers_of(listed, "voter")
     able = [hello for hello in hellos.values() if hello.number in voters and can_take_part(hello)]
     near = frozenset(hello.number for hello in able if are_linked(own, hello))
@@ -114,7 +134,12 @@ def choice_of(own: Hello, hellos: Hellos, listed: NodeList) -> tuple[int, ...]:
 
 
 def in_the_way(choice: tuple[int, ...], hellos: Hellos, listed: NodeList) -> tuple[int, ...]:
-    """Return the nodes that reach only a part of a majority, if that is agreed.  Spec: GivingWay!IsInTheWay."""
+    """Return the nodes that obstruct the majority ``choice``, because they reach only some of its nodes.
+
+    The result is empty unless all nodes of the majority have chosen it, and could serve without the others.
+
+    Spec: GivingWay!IsInTheWay.
+    """
     chosen = [hellos[number] for number in choice]
     # It is agreed only if all of its nodes have chosen it. Otherwise two choices could evict each other's nodes.
     if not chosen or any(links_of(hello).choice != choice for hello in chosen):
@@ -129,7 +154,9 @@ def in_the_way(choice: tuple[int, ...], hellos: Hellos, listed: NodeList) -> tup
 
 
 class GivingWay:
-    """What one node announces about its links, and whether it has to give way. It counts time in calls of ``tick``.
+    """Decides whether this node must leave the view so that a fully connected majority can serve.
+
+    It also computes what the node announces about its links. Time is counted in calls of ``tick``, one a second.
 
     Args:
         patience_seconds: How long a node is unable to serve before it chooses. Ordinary failures are handled by then.
@@ -149,7 +176,10 @@ class GivingWay:
         self._times_given_way = 0  # how often it has given way since it last showed that it is fit
 
     def tick(self, own: Hello, heard: Hellos, listed: NodeList, health: Health, *, serves: bool) -> None:
-        """Renew ``links``. The node ``serves`` if it has a lease, in a working view with a majority of the voters."""
+        """Advance the timers by one second, and recompute ``links``, which the node announces.
+
+        ``serves`` says that the node has a lease, in a working view with a majority of the voters.
+        """
         self._count(health, serves=serves and not health.is_short)
         is_fit = self._rest_seconds <= 0 and self._lacking_seconds < self._patience_seconds
         self.links = Links(unreached=health.unreached, is_fit=is_fit)
@@ -164,7 +194,10 @@ class GivingWay:
         self._in_the_way_seconds = self._in_the_way_seconds + 1 if self.obstructed(own.number, heard) else 0
 
     def obstructed(self, number: int, heard: Hellos) -> tuple[int, ...]:
-        """Return the agreed majority for which this node is in the way, if it still misses one of those."""
+        """Return the majority that has named this node as an obstacle, or an empty tuple if there is none.
+
+        ``number`` is the number of this node. A majority is ignored if this node now reaches all of its nodes.
+        """
         unreached = (self.links or _NO_NEWS).unreached
         for links in map(links_of, heard.values()):
             # The announcement may be stale, so the node also checks that the link is still broken.
@@ -173,18 +206,24 @@ class GivingWay:
         return ()
 
     def without_obstacles(self, heard: Hellos) -> Hellos:
-        """Leave out the nodes that are in the way, so that they are neither admitted nor waited for."""
+        """Return ``heard`` without the nodes that obstruct an agreed majority.
+
+        Those nodes are then neither admitted nor waited for.
+        """
         announced = [self.links or _NO_NEWS, *map(links_of, heard.values())]
         obstacles = {number for links in announced for number in links.in_the_way}
         return {number: hello for number, hello in heard.items() if number not in obstacles}
 
     @property
     def is_due(self) -> bool:
-        """Whether the node has been in the way for long enough to end its site."""
+        """Whether this node has obstructed a majority for so long that it should end its site."""
         return self._in_the_way_seconds >= CONFIRMATIONS
 
     def give_way(self) -> None:
-        """Note that the node ends its site for a majority.  Spec: GivingWay!GiveWay."""
+        """Note that this node ends its site so that a majority can serve. The node then counts as unfit for a while.
+
+        Spec: GivingWay!GiveWay.
+        """
         # The rest doubles, so that a node whose member never works cannot keep coming back and evicting others.
         self._rest_seconds = FIRST_REST * self._patience_seconds * 2**self._times_given_way
         self._times_given_way += 1

@@ -17,14 +17,14 @@ from vsync.types import Address, SiteView
 
 
 class Phase(Enum):
-    """Where a node is in its life."""
+    """The stage that a node has reached between starting, entering a view, and stopping."""
 
     UNLISTED = "unlisted"  # it waits for an entry in the list of nodes
     SEEKING = "seeking"  # it looks for a system to join, or for nodes with which to bootstrap one
     PLEDGED = "pledged"  # it waits for the other founders of a new system
     JOINING = "joining"  # its site waits for its first view
     RUNNING = "running"  # its site is in a view
-    RESIGNING = "resigning"  # it is stopping cleanly, and its votes testify
+    RESIGNING = "resigning"  # it is stopping cleanly, and still answers from its last votes
     REMOVED = "removed"  # it is stopping, and must not start again as it is
 
 
@@ -40,12 +40,12 @@ TRANSITIONS: Final[Mapping[Phase, frozenset[Phase]]] = {
     Phase.RESIGNING: frozenset({Phase.REMOVED}),
     Phase.REMOVED: frozenset(),
 }
-"""The phases that may follow each."""
+"""For each phase, the phases that may follow it."""
 
 
 @frozen(kw_only=True)
 class SiteState:
-    """How the node's site is doing.
+    """The state of the node's current site, as far as the lifecycle machine needs it.
 
     Attributes:
         suspects: The sites of its view that it suspects.
@@ -64,12 +64,12 @@ class SiteState:
 
 @frozen(kw_only=True)
 class Observation:
-    """What a node sees at one moment.
+    """What a node currently knows about the time, the other nodes and its site. This is the lifecycle machine's input.
 
     Attributes:
         now_ms: The time on a monotonic clock.
         heard: The last ``Hello`` of each connected node.
-        lately: Those of them whose ping is not overdue.
+        lately: The entries of ``heard`` for the nodes whose ping is not overdue.
         last: The last ``Hello`` of each node that has ever been connected.
         has_logs: The node's watermarks show that the cluster has a logged service.
         unanswered: The addresses of the setting ``join`` at which no node of its cluster has answered lately.
@@ -99,7 +99,10 @@ class Announce:
 
 @frozen(kw_only=True)
 class Dial:
-    """Keep connections with the listed nodes and those ``in_view``; new ones to all, if ``afresh``."""
+    """An effect: stay connected to the nodes in the cluster's list, and to those ``in_view``.
+
+    If ``afresh`` is true, all connections are replaced by new ones.
+    """
 
     in_view: tuple[int, ...]  # the nodes that have a site in its view, listed or not
     afresh: bool = False  # whether the node has a new identity, which its old connections do not show
@@ -107,17 +110,20 @@ class Dial:
 
 @frozen(kw_only=True)
 class PublishList:
-    """Tell the processes of the new list of nodes."""
+    """An effect: send the cluster's new list of nodes to this node's processes."""
 
 
 @frozen(kw_only=True)
 class StartSite:
-    """Start the site of the machine's attempt."""
+    """An effect: start the site whose incarnation the node has just obtained."""
 
 
 @frozen(kw_only=True)
 class RequestJoin:
-    """Ask for a view with a site that was granted, but will never start."""
+    """An effect: ask to add a site that was granted an incarnation, but will never start.
+
+    This forces a new view, in which the site's node can be granted another incarnation.
+    """
 
     site: Address  # the site to add
 

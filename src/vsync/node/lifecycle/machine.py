@@ -47,29 +47,34 @@ from vsync.protocols.site_views import Votes
 from vsync.types import Address, NodeList, SiteView
 
 JOIN_TIMEOUT_SECONDS: Final = 5
-"""How long an attempt waits for the bootstrap to complete, or for its first view, besides the length of a lease."""
+"""How long a node waits for a bootstrap to complete, or for its first view. The length of a lease is added."""
 WAS_REMOVED: Final = f"{REMOVED}. To bring it back, run `vsync member add`, and start it again"
 
 
 class ForeignState(ValueError):
-    """The stored state cannot be that of a node with these settings. The message continues the name of the file."""
+    """The data directory holds the state of a different node or cluster than the settings describe.
+
+    The message is a predicate, to be printed after the name of the file.
+    """
 
 
 class LifecycleMachine(LifecycleState):
-    """How a node becomes a site, and becomes one again whenever that has ended."""
+    """The state machine by which a node becomes a site, and becomes a new site whenever the last one has ended."""
 
     def __init__(self, settings: Settings, name: str, *, may_be_dialled_late: bool = False) -> None:
         super().__init__(settings, name, may_be_dialled_late=may_be_dialled_late)
         self._waited_seconds = 0  # for how long it has been pledged or joining
-        self._stranded_seconds = 0  # for how long its site, without a quorum, has stood in the way of a restart
+        self._stranded_seconds = 0  # for how long its site, without a quorum, has prevented a restart
         self._deferred: Hello | None = None  # the announcement of a later era whose view its site should get soon
-        self._deferred_seconds = 0  # for how long it has put that off
+        self._deferred_seconds = 0  # for how long the list of nodes in `_deferred` has not been adopted
         # Whether each action adds a record of itself to its effects.
         self.recording = bool(settings.steps or settings.record)
 
     @property
     def who(self) -> Address:
-        """The name under which steps are recorded: its site, or else the first one of its node."""
+        """The address under which steps are recorded: the current site's, or else that of the node's first
+        incarnation.
+        """
         return self.discovery.site or Address.of_site(self.roster.number or 1)
 
     def snapshot(self) -> dict[str, Any]:
@@ -78,13 +83,19 @@ class LifecycleMachine(LifecycleState):
 
     @property
     def is_stopping(self) -> bool:
-        """Whether the node starts no further site."""
+        """Whether the node is shutting down, and so will start no further site."""
         return self.phase in (Phase.RESIGNING, Phase.REMOVED)
 
     # -- Inputs ---------------------------------------------------------------------------------
 
     def observe(self, seen: Observation) -> list[Effect]:
-        """Take what the node sees now. The only effect is the record of a step, if that binds the node."""
+        """Update the machine's knowledge of the time, the other nodes and the site.
+
+        Call this before each other input.
+
+        The result is normally empty. It can only contain a recorded step, when the node first learns of a logged
+        service.
+        """
         was_bound = self.is_bound
         if self.roster.listed.era:  # the test only saves work: era 0 is before any forced quorum
             seen = evolve(seen, heard=self.of_this_era(seen.heard), lately=self.of_this_era(seen.lately))
@@ -92,7 +103,10 @@ class LifecycleMachine(LifecycleState):
         return self._bind() if self.is_bound and not was_bound else []
 
     def started(self, stored: StoredState | None, *, was_damaged: bool = False) -> list[Effect]:
-        """Begin with what an earlier start has stored. Raise ``ForeignState`` if that was another node."""
+        """Initialize the machine from the state on disk, and begin to look for a cluster.
+
+        ``stored`` is None if there is no such state. Raises ``ForeignState`` if the state belongs to another node.
+        """
         if stored:
             self._restore_roster(stored)
             self.stored = stored
@@ -102,7 +116,7 @@ class LifecycleMachine(LifecycleState):
         return self._start(new=self.settings.new and not self.stored.system and not was_damaged)
 
     def reconsider(self) -> list[Effect]:
-        """Take the steps that the observation has made possible."""
+        """Take every step that the latest observation allows, such as joining, bootstrapping or admitting a node."""
         effects: list[Effect] = []
         if self.phase in (Phase.JOINING, Phase.RUNNING) and (reason := self.reason_to_end()):
             effects += self._restart(reason)
@@ -116,7 +130,10 @@ class LifecycleMachine(LifecycleState):
         return effects
 
     def tick(self) -> list[Effect]:
-        """Give up an attempt or a site that has waited too long. Called once a second."""
+        """Check the timeouts, and start over if joining or waiting for a quorum has taken too long.
+
+        Called once a second.
+        """
         if effects := self._heed_deferred():
             return effects
         self._waited_seconds += self.phase in (Phase.PLEDGED, Phase.JOINING)  # a bool counts as 0 or 1
@@ -136,7 +153,10 @@ class LifecycleMachine(LifecycleState):
         return []
 
     def health_checked(self, health: Health) -> list[Effect]:
-        """Announce its links, and end its site if that keeps a majority from serving. Called once a second."""
+        """Update what the node announces about its links, and end its site if the others would serve better without it.
+
+        The reason can be a broken link or a slow disk. Called once a second.
+        """
         if not self.roster.me:
             return []
         self.way.tick(self.hello(), self.seen.heard, self.roster.listed, health, serves=self.serves())
@@ -151,7 +171,7 @@ class LifecycleMachine(LifecycleState):
         return self._restart(f"it gives way to {names}, which can serve, and of which it does not reach all")
 
     def site_voted(self, votes: Votes | None) -> list[Effect]:
-        """Store the votes of the site; None if it has learned of its exclusion."""
+        """Store the current votes of this node's site. ``votes`` is None if the site has learned of its exclusion."""
         if votes is None:
             return self._cease()
         if votes.known and votes.known[-1] != self.view:
@@ -159,17 +179,17 @@ class LifecycleMachine(LifecycleState):
         return self._accept(self.discovery.incarnation, votes)
 
     def witness_voted(self, incarnation: int, votes: Votes) -> list[Effect]:
-        """Store the votes of a site that has ended."""
+        """Store votes that the node has cast on behalf of one of its ended sites, which ``incarnation`` identifies."""
         return self._accept(incarnation, votes)
 
     def watermarks_raised(self, watermarks: dict[str, int], logs: dict[str, int]) -> list[Effect]:
-        """Store the watermarks, and the positions of the logs."""
+        """Store new values of the watermarks, and of ``logs``, which says how far each of this node's logs goes."""
         return self._store(replace(self.stored, watermarks=watermarks, logs=logs))
 
     def hello_received(self, hello: Hello) -> list[Effect]:
-        """Learn from the list of nodes in another node's announcement.
+        """Adopt the list of nodes in another node's announcement, if that list is newer and credible.
 
-        If the node ``is_confirmed_by`` that announcement, the driver must have stored its watermarks already.
+        If ``is_confirmed_by(hello)`` is true, the caller must already have stored the watermarks in ``hello``.
         """
         if not (listed := hello.nodes):
             return []
@@ -182,10 +202,11 @@ class LifecycleMachine(LifecycleState):
         return sorted(effects, key=lambda effect: isinstance(effect, StopNode))
 
     def list_learned(self, cluster: str, listed: NodeList, *, runs: bool = True) -> list[Effect]:
-        """Adopt the list of another node, if it is later than this node's.
+        """Adopt a list of nodes that another node has sent, if it is later than this node's list.
 
-        A seeking node that is removed stops only when it hears that from a node that ``runs``. Until then, the others
-        may need to hear of the list from it, or a restart of the cluster may drop the removal.
+        Suppose that the list no longer has this node, which is still looking for a cluster. The node stops only if
+        ``runs`` is true, which means that the sender is in a view. Until then, the others may need to get the list from
+        this node, or a restart of the cluster may undo the removal.
         """
         roster = self.roster
         # The list is no news, or belongs to another cluster while this node is already in a system.
@@ -203,10 +224,10 @@ class LifecycleMachine(LifecycleState):
         return effects + self.refused(WAS_REMOVED) if runs and self.is_dismissed else effects
 
     def list_forgotten(self, listed: NodeList) -> list[Effect]:
-        """Take the list of voters that have forgotten this non-voter, whatever its version, as an empty node would.
+        """Adopt the voters' list of nodes even if it is older, because the voters have forgotten this non-voter.
 
-        Unlike Lifecycle!Learn, this goes back to an earlier list. It is for voters that have all lost the later one,
-        which the theorem of that module excludes (``OutdatedListsAreKnown``).
+        Unlike Lifecycle!Learn, this can go back to an earlier list. It is needed when all voters have lost the later
+        list, a case that the theorem of that module excludes (``OutdatedListsAreKnown``).
         """
         if self.is_stopping:
             return []
@@ -214,14 +235,22 @@ class LifecycleMachine(LifecycleState):
         return effects + self._learn(self.roster.cluster, listed, False)
 
     def first_list_found(self, cluster: str, listed: NodeList) -> list[Effect]:
-        """Take the addresses of a host name as the first list, unless the node knows a cluster."""
+        """Adopt the addresses to which the cluster's host name resolves as the initial list of nodes.
+
+        This does nothing if the node already belongs to a cluster.
+        """
         roster = self.roster
         # The addresses behind a name may change. A node that followed them would leave its cluster for a new one.
         knows_one = roster.has_run or roster.listed.version or self.discovery.system or self.discovery.is_permitted
         return [] if knows_one or cluster == roster.cluster else self._learn(cluster, listed, self.discovery.new)
 
     def permitted(self, cluster: str, listed: NodeList) -> list[Effect]:
-        """Take the first list from an operator, who lets this attempt create that cluster.  Spec: Creation!Permit."""
+        """Handle ``vsync member init``: adopt the initial list of nodes, and allow this attempt to create the cluster.
+
+        This does nothing if the node is stopping, or has belonged to a cluster.
+
+        Spec: Creation!Permit.
+        """
         if self.refusal_to_create() or self.is_stopping:
             return []
         effects = self.list_learned(cluster, listed, runs=False)
@@ -229,14 +258,18 @@ class LifecycleMachine(LifecycleState):
         return effects
 
     def refused(self, why: str) -> list[Effect]:
-        """Stop, because the cluster has no place for this node."""
+        """Stop the node for good, because the cluster has removed or rejected it. ``why`` goes into the message."""
         if self.phase is Phase.REMOVED:
             return []
         self._enter(Phase.REMOVED)
         return [StopNode(reason=f"{self.settings.address} {why}")]
 
     def resign(self, votes: Votes | None) -> list[Effect]:
-        """Stop cleanly. The last ``votes`` of the site testify, even without a data directory."""
+        """Begin a clean stop of the node.
+
+        ``votes`` are the last votes of its site. The node retains them even without a data directory, so that it can
+        still help the others to decide the next view.
+        """
         if not self.is_stopping:
             self._enter(Phase.RESIGNING)
         self.has_resigned = True
@@ -251,38 +284,41 @@ class LifecycleMachine(LifecycleState):
 
     @action("Lifecycle!Start")
     def _start(self, new: bool) -> list[Effect]:
-        """Make the first attempt, or continue the stored one."""
+        """Begin the node's first attempt to become a site, or resume the attempt that was stored before a restart."""
         self.started_ms = self.idle_since_ms = self.seen.now_ms
         self._store_roster()
         return [*self._attempt_again(new=new, name=self.stored.attempt), Announce()]
 
     @action("Lifecycle!Learn")
     def _learn(self, cluster: str, listed: NodeList, new: bool) -> list[Effect]:
-        """Adopt a later list, or that of another cluster."""
+        """Adopt a list of nodes that is later than the current one, or that belongs to another cluster."""
         # Leases that were granted under the previous list may still run, so the wait before a bootstrap starts again.
         self.idle_since_ms = self.seen.now_ms
         return self._adopt(cluster, listed, new=new)
 
     @action("Lifecycle!Confirm")
     def _confirm(self) -> list[Effect]:
-        """Count the stored list as installed, so that a restart needs no majority of the earlier ones."""
+        """Store that the node's list of nodes is known to have been installed in a view.
+
+        A restart of the cluster then no longer needs a majority of the earlier lists.
+        """
         return [*self._store(replace(self.stored, last_list=self.stored.nodes)), Announce()]
 
     @action("Lifecycle!Invite")
     def _invite(self, others: Heard) -> list[Effect]:
-        """Propose a system of this node and the others, and pledge itself to it."""
+        """Propose that this node and ``others`` bootstrap the cluster, and store this node's commitment to that."""
         self.discovery.invite(others)
         return self._seal()
 
     @action("Lifecycle!Pledge")
     def _pledge(self, invitation: Hello) -> list[Effect]:
-        """Pledge itself to the system that another node has proposed."""
+        """Accept another node's proposal to bootstrap the cluster, and store this node's commitment to that."""
         self.discovery.pledge(invitation)
         return self._seal()
 
     @action("Lifecycle!Found")
     def _found(self) -> list[Effect]:
-        """Begin a site of the new system. It installs the first view when it has started."""
+        """Complete a bootstrap by starting this node's site, which will install the cluster's first view."""
         self.discovery.found()
         self.roster.has_run = True
         self._enter(Phase.RUNNING)
@@ -290,7 +326,7 @@ class LifecycleMachine(LifecycleState):
 
     @action("Lifecycle!Grant")
     def _grant(self, seeking: list[Hello], view: SiteView) -> list[Effect]:
-        """Grant each of these nodes the incarnation with the number of the next view."""
+        """Let the nodes in ``seeking`` join, by offering each the number of the next view as its incarnation."""
         self.discovery.grant(seeking, view)
         return [Announce()]
 
@@ -305,12 +341,12 @@ class LifecycleMachine(LifecycleState):
 
     @action("Lifecycle!Accept")
     def _accept(self, incarnation: int, votes: Votes) -> list[Effect]:
-        """Store a promise or an accepted proposal."""
+        """Store the votes of this node's site ``incarnation``, which has made a promise or accepted a proposed view."""
         return self._store(self.stored.voted(incarnation, votes))
 
     @action("Lifecycle!Install")
     def _install(self, votes: Votes) -> list[Effect]:
-        """Enter the last view of these votes, and take its list."""
+        """Store that the site has installed a view, the last one in ``votes``, and adopt the view's list of nodes."""
         self.view = view = votes.known[-1]
         if self.phase is Phase.JOINING:
             self._enter(Phase.RUNNING)
@@ -322,17 +358,24 @@ class LifecycleMachine(LifecycleState):
 
     @action("Lifecycle!Bind")
     def _bind(self) -> list[Effect]:
-        """Note that its watermarks, which are stored already, show a logged service."""
+        """Record the step in which the node learns from its stored watermarks that the cluster has a logged service.
+
+        From now on its site needs half of the listed voters for a lease. The step itself changes nothing.
+        """
         return []
 
     @action("Lifecycle!Force")
     def quorum_forced(self) -> list[Effect]:
-        """Note an operator's order, which the site carries out."""
+        """Record the step in which an operator forces a quorum. The site does the work, so nothing changes here."""
         return []
 
     @action("Lifecycle!Guard")
     def _guard(self, guarded: bool, lease_ms: int) -> list[Effect]:
-        """Store what the next start has to know about the leases of this view."""
+        """Store what a later restart of the cluster must know about the leases of the current view.
+
+        ``guarded`` says that no site gets a lease without half of the listed voters. ``lease_ms`` is the longest lease
+        that this node may have granted.
+        """
         return self._store(replace(self.stored, guarded=guarded, lease_ms=lease_ms))
 
     @action("Lifecycle!Cease")
@@ -342,12 +385,12 @@ class LifecycleMachine(LifecycleState):
 
     @action("Lifecycle!Forget")
     def _forget(self) -> list[Effect]:
-        """Drop the votes that an operator has overruled."""
+        """Drop the node's stored votes, because an operator has forced a quorum without them."""
         return self._store(self.stored.forgotten())
 
     @action("Lifecycle!Restart")
     def _restart(self, reason: str, has_waited: bool = False) -> list[Effect]:
-        """Give up the attempt and its site, and make a new one."""
+        """End the current site, if any, and begin a new attempt to join or bootstrap the cluster."""
         # The site may have granted leases until now. A new system must wait for them, or two systems could act at once.
         if self.discovery.site:
             self.idle_since_ms, self.has_waited = self.seen.now_ms, has_waited
@@ -357,7 +400,10 @@ class LifecycleMachine(LifecycleState):
     # -- Choosing actions -----------------------------------------------------------------------
 
     def _hear_of(self, listed: NodeList, hello: Hello) -> list[Effect]:
-        """Adopt the list that another node announces, if that node can be believed."""
+        """Adopt the list of nodes that ``hello`` announces, if its sender is ahead of this node.
+
+        If the announcement shows that this node has bootstrapped a second cluster, the node stops instead.
+        """
         roster, system, view = self.roster, self.discovery.system, self.view
         if hello.cluster == roster.cluster and listed.era > roster.listed.era:
             if self.expects_view_of_era(listed, hello):
@@ -384,7 +430,9 @@ class LifecycleMachine(LifecycleState):
         return []
 
     def _seek(self, heard: Heard) -> list[Effect]:
-        """Take the best step of a seeking node: join a running system, accept an invitation, or propose a system."""
+        """Try to become a site: join a running cluster, or else accept an invitation to a bootstrap, or else propose
+        one.
+        """
         if granter := self.discovery.granter(heard):
             return self._join(granter)
         # A node that pledged itself while a lease that it has granted still runs could start a system beside the
@@ -399,18 +447,25 @@ class LifecycleMachine(LifecycleState):
         return [] if self._awaits_news(others, doubts=self.discovery.would_doubt(others)) else self._invite(others)
 
     def _awaits_news(self, others: Heard, *, doubts: bool) -> bool:
-        """Whether to wait, because another node may yet show that the list of these founders is outdated."""
+        """Return whether to delay a bootstrap with ``others``, because a node with a later list of nodes may yet
+        connect.
+
+        ``doubts`` says that too few of the bootstrapping nodes still have their stored state.
+        """
         return self.still_listens(others, doubts=doubts) or (doubts and bool(self.unlisted_contacts()))
 
     def _keep_promises(self, view: SiteView) -> list[Effect]:
-        """Store what the next start must know about the leases of this view, if that has changed."""
+        """Store the facts about this view's leases that a restart of the cluster needs, if they have changed."""
         # The stored length never shrinks within a view: a restart has to wait out the longest lease that was granted.
         due = self.is_guarded(view), max(self.stored.lease_ms, self.longest_lease_ms)
         is_stored = due == (self.stored.guarded, self.stored.lease_ms) or not self.settings.directory
         return [] if is_stored else self._guard(*due)
 
     def _admit(self, view: SiteView) -> list[Effect]:
-        """Grant incarnations to the seeking nodes that may join, and force a view for those that gave up a grant."""
+        """Grant incarnations to the waiting nodes that may join.
+
+        If a node has abandoned an earlier grant, this also forces a new view, so that the node can get another grant.
+        """
         seen = self.seen
         welcome = self.way.without_obstacles(seen.lately)
         seeking = [*filter(self.may_admit, self.discovery.grantees(welcome, view, seen.site.suspects))]
@@ -418,7 +473,11 @@ class LifecycleMachine(LifecycleState):
         return effects + [RequestJoin(site=site) for site in self.discovery.given_up(seen.heard, view)]
 
     def _heed_deferred(self) -> list[Effect]:
-        """Adopt the list of a later era after all, if no view has brought it in time. Called once a second."""
+        """Adopt a postponed list of nodes once the wait for it has timed out. Called once a second.
+
+        A site that hears of a forced quorum first waits for a view to bring the new list. If no such view arrives, the
+        site takes the list from the announcement instead.
+        """
         if not (hello := self._deferred):
             return []
         self._deferred_seconds += 1
@@ -429,7 +488,10 @@ class LifecycleMachine(LifecycleState):
         return self.list_learned(hello.cluster, hello.nodes or UNKNOWN)
 
     def _leave_era(self, era: int) -> list[Effect]:
-        """End what the node does in the era before this one."""
+        """End the node's site and drop its votes, because a forced quorum has begun the later era ``era``.
+
+        The votes are retained if the node has voted for the view that begins the new era.
+        """
         effects = self._restart("an operator has forced a quorum without this node") if self.discovery.system else []
         # Even a node that was told to continue may have missed that, and gone on with the evicted ones. Its generation
         # or its last view would then seem to be the latest of the new era, and allow a restart beside a running site.
@@ -451,20 +513,23 @@ class LifecycleMachine(LifecycleState):
         return [Store()]
 
     def _seal(self) -> list[Effect]:
-        """Store the pledge. From now on, the node's old votes no longer testify."""
+        """Enter the phase ``PLEDGED``, and store that the node has committed itself to a bootstrap.
+
+        From now on, the node no longer votes on behalf of its ended sites.
+        """
         # Otherwise its witness could help the old system to a majority while the new one starts.
         self._enter(Phase.PLEDGED)
         return self._store(self.stored.pledged(self.discovery.system, self.discovery.founding))
 
     def _attempt_again(self, *, new: bool, name: str = "") -> list[Effect]:
-        """Begin a new attempt, or continue the stored one of this ``name``."""
+        """Begin a new attempt to become a site. If ``name`` is given, resume the stored attempt with that name."""
         self.discovery = self._new_attempt(new=new)
         self.discovery.attempt = name or self.discovery.attempt
         self._enter(Phase.SEEKING if self.roster.me else Phase.UNLISTED)
         return self._store(replace(self.stored, attempt=self.discovery.attempt))
 
     def _adopt(self, cluster: str, listed: NodeList, *, new: bool) -> list[Effect]:
-        """Put a list of nodes in place, and react to what it says about this node."""
+        """Replace the node's list of nodes, and react if the new list adds, renumbers or removes this node."""
         roster, before = self.roster, (self.roster.cluster, self.roster.number)
         roster.adopt(cluster, listed, self.view.id if self.view else 0)
         is_another = before != (roster.cluster, roster.number)  # whether the node has a new identity
@@ -484,7 +549,11 @@ class LifecycleMachine(LifecycleState):
         return [*effects, Dial(in_view=nodes_in(self.view), afresh=is_another), Announce(), PublishList()]
 
     def _store_roster(self) -> list[Effect]:
-        """Store the roster. A node that has a new identity keeps only its watermarks and the positions of its logs."""
+        """Store the list of nodes and this node's identity.
+
+        If the node's cluster or number has changed, all other stored state is dropped, except the watermarks and the
+        positions of its logs.
+        """
         roster, stored = self.roster, self.stored
         if (stored.cluster, stored.number) != (roster.cluster, roster.number):
             stored = StoredState(roster.cluster, roster.number, watermarks=stored.watermarks, logs=stored.logs)
@@ -492,7 +561,10 @@ class LifecycleMachine(LifecycleState):
         return self._store(replace(stored, nodes=roster.listed, added=roster.added, founders=roster.founders))
 
     def _restore_roster(self, stored: StoredState) -> None:
-        """Restore the roster from an earlier start. Raises ``ForeignState`` if that start was of another node."""
+        """Restore the list of nodes and this node's identity from the state on disk.
+
+        Raises ``ForeignState`` if the state belongs to another node.
+        """
         roster, foreign = self.roster, "belongs to another address or cluster: give each node its own data directory"
         roster.note_restore(stored.watermarks.get(RESTORED, 0))
         is_fixed = not self.settings.contacts  # whether the settings give the first list, and not just contacts

@@ -23,27 +23,33 @@ from vsync.node.values.frames import Hello, Record
 from vsync.types import Address, NodeList, SiteView
 
 Records = Mapping[int, Record]
-"""The records of the nodes that count, by node number."""
+"""The summaries of the nodes' stored votes, by node number. Nodes that have lost their votes are left out."""
 
 
 def system_name(generation: int, attempt: str) -> str:
-    """Return the name of the system that this attempt proposes."""
+    """Return the name for a new run of the cluster, from its generation and the name of the proposer's attempt."""
     return f"{generation}-{attempt}"
 
 
 def generation_of(system: str) -> int:
-    """Return the generation of a system; 0 if there is none, or it is a stored one of 0.1.0."""
+    """Return the generation in the name of a system (one run of the cluster). Later runs have greater generations.
+
+    Returns 0 for an empty name, and for a name that release 0.1.0 has stored.
+    """
     number, dash, _ = system.partition("-")
     return int(number) if dash and number.isdecimal() else 0
 
 
 def records_in(hellos: Iterable[Hello]) -> dict[int, Record]:
-    """Return the records that these nodes announce."""
+    """Return the summaries of stored votes in these announcements, by node number.
+
+    Only nodes that are willing to restart the cluster announce such a summary.
+    """
     return {hello.number: hello.record for hello in hellos if hello.record}
 
 
 def blocks(ended: Collection[Address], view: SiteView) -> bool:
-    """Whether these ended sites are at least half of the view's voters, so that the rest is no majority.
+    """Return whether so many voters of ``view`` have ended that the remaining ones are no majority.
 
     Spec: Lifecycle!Blocks.
     """
@@ -51,7 +57,12 @@ def blocks(ended: Collection[Address], view: SiteView) -> bool:
 
 
 def last_views(records: Records, system: str) -> list[SiteView]:
-    """Return the views that may be the last one of a system.  Spec: Lifecycle!LastViews."""
+    """Return the views in which a run of the cluster may still be going on, according to the stored votes.
+
+    These are the latest view that any of ``records`` knows for ``system``, and the proposals accepted in that view.
+
+    Spec: Lifecycle!LastViews.
+    """
     own = [record for record in records.values() if record.system == system]
     last = max((record.view.id for record in own if record.view), default=0)
     # An accepted proposal may have been committed by a missing node. If it is a view of that node alone, the node may
@@ -61,7 +72,10 @@ def last_views(records: Records, system: str) -> list[SiteView]:
 
 
 def ended(records: Records, system: str) -> set[Address]:
-    """Return the sites of a system that never vote again.  Spec: Lifecycle!Ended."""
+    """Return the sites of ``system`` (one run of the cluster) that ``records`` show will never vote again.
+
+    Spec: Lifecycle!Ended.
+    """
     return {
         site
         for number, record in records.items()
@@ -71,13 +85,19 @@ def ended(records: Records, system: str) -> set[Address]:
 
 
 def newest(records: Records) -> list[str]:
-    """Return the systems of the greatest generation.  Spec: Lifecycle!Latest."""
+    """Return the names of the most recent runs of the cluster in ``records``. Several can share a generation.
+
+    Spec: Lifecycle!Latest.
+    """
     greatest = max((generation_of(record.system) for record in records.values()), default=0)
     return sorted({record.system for record in records.values() if generation_of(record.system) == greatest})
 
 
 def have_ended(records: Records) -> bool:
-    """Whether the latest systems can never act again.  Spec: Lifecycle!HaveEnded."""
+    """Return whether the stored votes prove that the most recent runs of the cluster can never have a majority again.
+
+    Spec: Lifecycle!HaveEnded.
+    """
     # If no view of a system is known, nothing shows that it has ended. And each system of the greatest generation must
     # have ended: two bootstraps can have chosen the same generation.
     return all(
@@ -87,7 +107,10 @@ def have_ended(records: Records) -> bool:
 
 
 def is_guarded(records: Records) -> bool:
-    """Whether the latest of these nodes knows that no site acts without half of the listed voters."""
+    """Return whether the most recent of ``records`` says that no site can act without half of the listed voters.
+
+    If so, any majority may restart the cluster, because the absent nodes are too few to act.
+    """
     # (generation, number of the view, guarded) for each node. The greatest tuple is that of the latest node.
     progress = [
         (generation_of(each.system), each.position or (each.view.id if each.view else 0), each.guarded)
@@ -97,14 +120,16 @@ def is_guarded(records: Records) -> bool:
 
 
 def later_lists(records: Records, listed: NodeList) -> list[NodeList]:
-    """Return the lists after this one that a missing node may have installed."""
+    """Return the lists of nodes that were proposed after ``listed``, and that an absent node may have installed."""
     accepted = [view.nodes for record in records.values() for view in record.accepted if view.nodes]
     proposed = [each for record in records.values() for each in record.proposed]
     return [each for each in (*accepted, *proposed) if each.version > listed.version]
 
 
 def electorates(records: Records, listed: NodeList) -> list[frozenset[int]]:
-    """Return the voters of this list, and of each list by which missing nodes may act or restart.
+    """Return the sets of voters in each of which a restart of the cluster needs a majority.
+
+    There is one set for ``listed``, and one for each other list of nodes under which absent nodes might act or restart.
 
     Spec: Lifecycle!Lists.
     """
@@ -122,18 +147,27 @@ def electorates(records: Records, listed: NodeList) -> list[frozenset[int]]:
 
 
 def are_majority(records: Records, listed: NodeList) -> bool:
-    """Whether these nodes are a majority of each of the ``electorates``.  Spec: Lifecycle!AreMajority."""
+    """Return whether the nodes in ``records`` are a majority of the voters in each list of nodes that may be in force.
+
+    Spec: Lifecycle!AreMajority.
+    """
     # Half is not enough: the other half could continue, or restart as well.
     return all(2 * len(voters.intersection(records)) > len(voters) for voters in electorates(records, listed))
 
 
 def may_restart(records: Records, listed: NodeList) -> bool:
-    """Whether the nodes with these records may restart the cluster.  Spec: Lifecycle!MayRestart."""
+    """Return whether the nodes in ``records`` may restart the cluster without waiting for the absent nodes.
+
+    Spec: Lifecycle!MayRestart.
+    """
     return bool(records) and are_majority(records, listed) and (is_guarded(records) or have_ended(records))
 
 
 def may_have_forgotten(records: Records, listed: NodeList) -> bool:
-    """Whether the latest watermarks may have been known only to nodes without a record."""
+    """Return whether a bootstrap by the nodes in ``records`` might begin with stale watermarks.
+
+    This is the case if the latest values may have been known only to nodes that are absent or have lost their state.
+    """
     # A new cluster has no records at all, and nothing to forget. One whose list has changed is not new.
     if not records:
         return bool(listed.version)
@@ -142,7 +176,10 @@ def may_have_forgotten(records: Records, listed: NodeList) -> bool:
 
 
 def founding_list(records: Records, listed: NodeList) -> NodeList:
-    """Return the list for a new system."""
+    """Return the list of nodes with which a restarted cluster begins.
+
+    This is ``listed``, with a greater version if a later list has been proposed.
+    """
     later = later_lists(records, listed)
     # A missing node may have installed a list that was only proposed here. The new version must exceed it, or that list
     # could come back, or two different lists could have one version.
@@ -150,7 +187,10 @@ def founding_list(records: Records, listed: NodeList) -> NodeList:
 
 
 def awaited(records: Records) -> set[int]:
-    """Return the other nodes of the views that these records do not block. Those may have continued."""
+    """Return the numbers of the absent nodes that a restart has to wait for.
+
+    These nodes are voters of a view that may still have a majority, so they may still be running the cluster.
+    """
     views = [
         view for system in newest(records) for view in last_views(records, system)
         if not is_guarded(records) and not blocks(ended(records, system), view)
@@ -159,5 +199,8 @@ def awaited(records: Records) -> set[int]:
 
 
 def is_superseded(system: str, hellos: Iterable[Hello]) -> bool:
-    """Whether one of these nodes has been in a later system.  Spec: Lifecycle!SupersededInv."""
+    """Return whether a sender of ``hellos`` has been in a later run of the cluster than ``system``.
+
+    Spec: Lifecycle!SupersededInv.
+    """
     return any(hello.generation > generation_of(system) for hello in hellos)

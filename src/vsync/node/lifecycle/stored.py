@@ -1,4 +1,4 @@
-"""What a node keeps across its starts, as a value. Each method returns the state after one step of the lifecycle.
+"""The state that a node stores across restarts. It is immutable: each step of the lifecycle returns a new value.
 
 ``vsync.node.storage.persistent_state`` writes it. The file of an earlier release lacks the fields that came
 later, so each default is the cautious one.
@@ -27,11 +27,11 @@ class StoredState(msgspec.Struct, frozen=True):
         number: The number of the node. With ``cluster``, it says whose state this is.
         attempt: The attempt that is seeking. The next start continues it, since a view may count on its grant.
         system: The last system in which the node has been a site.
-        votes: Those of its sites in that system, by incarnation.
+        votes: The votes of the node's sites in that system, by incarnation.
         watermarks: The greatest known value of each watermark.
         logs: The positions that the node's own logs have reached.
         counts: It has forgotten no vote that matters, and so counts in a restart by a majority.
-        sealed: It has pledged itself to another system, so its votes no longer testify.
+        sealed: It has pledged itself to another system, so it no longer votes on behalf of its ended sites.
         nodes: The latest list of nodes that it knows.
         added: The version of the list that added this node.
         founders: The length of the cluster's first list.
@@ -70,28 +70,34 @@ class StoredState(msgspec.Struct, frozen=True):
 
     @property
     def generation(self) -> int:
-        """The generation of the last system, if the node counts."""
+        """The generation of the last run of the cluster that the node was in, or 0 if the node has lost votes."""
         return generation_of(self.system) if self.counts else 0
 
     @property
     def latest_list(self) -> NodeList | None:
-        """The latest list of nodes. An older release may have stored that of a view only with its votes."""
+        """The latest list of nodes in the stored state, or None if there is none.
+
+        The votes are searched too, because an older release may have stored a view's list only there.
+        """
         lists = [self.nodes, *(votes.known[-1].nodes for votes in self.votes.values() if votes.known)]
         return max(filter(None, lists), default=None)
 
     @property
     def accepted(self) -> tuple[SiteView, ...]:
-        """The proposals that its sites have accepted in the last view that they know."""
+        """The proposed views that the node's sites have accepted in the latest view that they know."""
         last = _last_view(self.votes.values())
         latest = [votes for votes in self.votes.values() if votes.known[-1:] == (last,)]
         return tuple(votes.accepted.view for votes in latest if votes.accepted)
 
     def has_accepted_era(self, era: int) -> bool:
-        """Whether its last vote was for the view that begins this era.  Spec: Lifecycle!IsOverruled."""
+        """Return whether the node's last vote was for the view that begins ``era``.  Spec: Lifecycle!IsOverruled."""
         return any(view.nodes and view.nodes.era == era for view in self.accepted)
 
     def record(self) -> Record | None:
-        """Return what the node shows to the others for a restart, if it counts."""
+        """Return the summary of the stored votes that the node announces for a restart of the cluster.
+
+        Returns None if the node may have lost votes.
+        """
         # A node that has forgotten votes cannot tell which views it has helped to decide, so it proves nothing.
         if not self.counts:
             return None
@@ -100,14 +106,20 @@ class StoredState(msgspec.Struct, frozen=True):
         return Record(self.system, sites, _last_view(self.votes.values()), self.accepted, self.founders, *promises)
 
     def remembered(self, running: Address | None) -> Remembered | None:
-        """Return what the node announces about its ended sites, which are all but the ``running`` one."""
+        """Return the announcement of the node's ended sites whose votes are stored, or None if there are none.
+
+        ``running`` is the node's current site, if any, which is left out.
+        """
         ended = {k: votes for k, votes in self.votes.items() if not running or k != running.incarnation}
         # Sealed votes are no witnesses: they could help the old system to a majority while the new one starts.
         sites = tuple(Address.of_site(self.number, k) for k in ended if not self.sealed)
         return Remembered(self.system, sites, _last_view(ended.values())) if ended else None
 
     def pledged(self, system: str, founding: NodeList | None) -> StoredState:
-        """Store a pledge to a new system, which seals the node's votes."""
+        """Return the state after the node has committed itself to bootstrapping ``system``, a new run of the cluster.
+
+        The old votes become *sealed*: the node no longer votes on behalf of its ended sites.
+        """
         generation = generation_of(system)
         # After a pledge to an earlier generation, the node's record would wrongly look later than that system, so it
         # stops counting.
@@ -115,7 +127,7 @@ class StoredState(msgspec.Struct, frozen=True):
         return replace(self._proposing(founding), attempt="", counts=counts, sealed=True, promised=promised)
 
     def joined(self, system: str, incarnation: int) -> StoredState:
-        """Begin a site that has no view yet."""
+        """Return the state after the node has accepted an incarnation to join with. The new site has no view yet."""
         if system == self.system:
             # Sealed votes stay sealed until the next view. Otherwise a node could undo its pledge by joining, and
             # testify for the old system beside the new one.
@@ -128,26 +140,34 @@ class StoredState(msgspec.Struct, frozen=True):
         )
 
     def installed(self, system: str, incarnation: int, votes: Votes) -> StoredState:
-        """Enter a view. It settles all that earlier sites of the node have voted for or promised."""
+        """Return the state after the node's site has installed a view.
+
+        The view supersedes all votes and promises of the node's earlier sites, so these are dropped.
+        """
         settled = replace(self, attempt="", votes={}, counts=True, sealed=False, promised=0, proposed=())
         view = votes.known[-1]
         return replace(settled, system=system, position=view.id, last_list=view.nodes).voted(incarnation, votes)
 
     def voted(self, incarnation: int, votes: Votes) -> StoredState:
-        """Take the votes of a site or of its witness."""
+        """Return the state with new votes for the node's site ``incarnation``, which may be running or have ended."""
         proposing = self._proposing(votes.accepted.view.nodes if votes.accepted else None)
         return replace(proposing, votes=self.votes | {incarnation: votes})
 
     def excluded(self, incarnation: int) -> StoredState:
-        """Drop the votes of a site that has learned of its exclusion, so that it leaves no witness."""
+        """Return the state without the votes of a site that has learned of its exclusion.
+
+        The node will then not vote on behalf of that site.
+        """
         return replace(self, votes={k: votes for k, votes in self.votes.items() if k != incarnation})
 
     def forgotten(self) -> StoredState:
-        """Drop all votes and promises, because they belong to an earlier era."""
+        """Return the state without any votes or promises, for use when they belong to an earlier era."""
         return replace(self, votes={}, counts=False, promised=0, proposed=())
 
     def _proposing(self, listed: NodeList | None) -> StoredState:
-        """Remember a list that the node has accepted or pledged itself to, if it is later than its own."""
+        """Return the state with ``listed`` added to the proposed lists of nodes, if it is later than the stored
+        list.
+        """
         # A missing node may have installed that list, so a restart needs a majority of it too.
         if not listed or listed in self.proposed or listed.version <= (self.nodes.version if self.nodes else 0):
             return self

@@ -188,7 +188,10 @@ class Admin:
         return nodes
 
     async def request(self, request: Nodes) -> list[NodeInfo]:
-        """Repeat a request until it is done. Whenever a node cannot help, ask the next."""
+        """Send a request about the list of nodes until the cluster has carried it out, and return the resulting nodes.
+
+        Whenever a node does not answer or has no majority, the next node is asked.
+        """
         return await self._repeat(request, waited=0)
 
     async def _repeat(self, request: Nodes, waited: float) -> list[NodeInfo]:
@@ -224,7 +227,10 @@ class Admin:
             raise
 
     async def _check_copies(self, removed: str, nodes: list[NodeInfo]) -> None:
-        """Warn unless one of the remaining ``nodes`` confirms that they can do without the removed one."""
+        """Log a warning to keep the data directory of the node ``removed``, if its logs may still be needed.
+
+        There is no warning if one of the remaining ``nodes`` confirms that enough of them have the latest logs.
+        """
         running = [node.address for node in nodes if node.running]
         if reason := await reason_to_keep(running, self._network):
             contact = next((each for each in (*running, *self._contacts) if each != removed), removed)
@@ -234,14 +240,14 @@ class Admin:
         Log(removed).warning("keep the data directory of the removed node", reason=reason, remedy=remedy)
 
     def _timeout(self, waited: float = 0) -> asyncio.Timeout:
-        """Return what is left of the timeout of a change that has waited so many seconds for a majority."""
+        """Return a timeout for the rest of a change, of which ``waited`` seconds have already been used."""
         return asyncio.timeout(self._timeout_seconds - waited if self._timeout_seconds < math.inf else None)
 
     async def _current_answer(self) -> tuple[NodesAnswer, float]:
-        """Find a node that has a majority, and make it the first contact. Return its answer and the seconds waited.
+        """Wait for a node that has a majority, and return its list of nodes and the seconds waited.
 
-        No change may rest on what another node says. In its list, a number may belong to a node that has another one
-        by now. And if its disk is new, it knows of no logged service.
+        That node is asked first from now on. A change must not be based on the answer of a node without a majority,
+        whose node numbers may be outdated. If such a node has a new disk, it also knows of no logged service.
         """
         answer = await self._first_answer()
         loop = asyncio.get_running_loop()
@@ -261,7 +267,10 @@ class Admin:
         return answer, loop.time() - began
 
     async def _first_answer(self) -> NodesAnswer:
-        """Ask the contacts in turn, and raise the error of the first if none answers."""
+        """Ask the known nodes in turn for the list of nodes, and return the first answer.
+
+        If no node answers, this raises the error of the first node.
+        """
         errors = []
         for address in list(self._contacts):
             try:

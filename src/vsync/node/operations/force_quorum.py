@@ -21,9 +21,12 @@ from vsync.types import Address
 
 @frozen
 class QuorumLoss:
-    """``left`` has the addresses of the surviving nodes; ``lost`` maps each lost site to its node's address.
+    """Describes a cluster that has lost its majority: which nodes survive, and which would be evicted.
 
-    ``absent`` has the other voters that lose their votes: in a cluster with a logged service, those outside the view.
+    Attributes:
+        left: The addresses of the surviving nodes.
+        lost: The address of each lost site's node, by site.
+        absent: The voters outside the view, which lose their votes too. Empty unless the cluster has a logged service.
     """
 
     left: list[str]
@@ -31,7 +34,10 @@ class QuorumLoss:
     absent: tuple[str, ...] = ()
 
     async def force_quorum(self, network: Network) -> bool:
-        """Evict the lost sites, and return whether all survivors continue. Raise ``InputError`` if one refuses."""
+        """Order each surviving node to evict the lost sites, and return whether all regain a majority in time.
+
+        Raises ``InputError`` if a node refuses.
+        """
         # The operator may have taken a while to confirm. A node with a majority would take the order for one that is
         # already carried out, and the operator would believe that the others have lost their votes.
         if (await status_of(self.left[0], network))["has_majority"]:
@@ -53,10 +59,10 @@ class QuorumLoss:
 
 
 async def find_quorum_loss(address: str, network: Network) -> QuorumLoss:
-    """Ask a node which sites it has lost.
+    """Ask the node at ``address`` which sites it has lost, and check that forcing a quorum is appropriate.
 
-    Raises ``InputError`` if it has a majority, or if one of the other nodes is reachable, and runs a site or knows of
-    updates that the remaining nodes lack.
+    Raises ``InputError`` if the node has a majority. It also does if a supposedly lost node answers, and either runs a
+    site or knows of updates that the survivors lack.
     """
     status = await status_of(address, network)
     lost = {site: at for site, at in status["sites"].items() if at in status["suspected"]}

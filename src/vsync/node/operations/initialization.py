@@ -33,7 +33,7 @@ CONTACT_MUST_RUN: Final = f"{MUST_RUN}. If that address is wrong or out of use, 
 
 
 class _NoAnswer(Exception):
-    """A node cannot be asked, or cannot tell yet. It may not have started."""
+    """A node is unreachable, or cannot say yet whether it is empty. It may be starting, so the caller tries again."""
 
     def __init__(self, problem: object, remedy: str = MUST_RUN) -> None:
         super().__init__(problem)
@@ -43,9 +43,11 @@ class _NoAnswer(Exception):
 async def initialize(
     address: str, network: Network, timeout_seconds: float, on_empty: Callable[[], None] = lambda: None
 ) -> list[NodeInfo]:
-    """Create a cluster of the node at ``address``, the voters in its ``join`` and those with restored data.
+    """Create a cluster from running nodes, wait until it runs, and return its nodes.
 
-    It returns when the cluster runs. If it finds no restored data, it first calls ``on_empty``: nobody can know of a
+    The cluster consists of the node at ``address``, the voters in its setting ``join``, and voters with restored data.
+
+    If no node has restored data, ``on_empty`` is called first, so that the operator can be warned. Nobody can know of a
     restored node that is in no ``join`` and has not started, so only the operator can tell that this is wrong.
 
     Raises:
@@ -74,7 +76,7 @@ async def initialize(
 
 
 async def _candidates(address: str, network: Network) -> list[Candidate]:
-    """Return the nodes of the new cluster, or raise ``InputError`` if one is not empty."""
+    """Return the nodes of the new cluster. Raises ``InputError`` if one of them already belongs to a cluster."""
     first = _empty(await _ask(address, Create(), network))
     contacts: dict[str, str] = {}  # for each address, the entry of ``join`` that stands for it
     for contact in first.join:
@@ -97,7 +99,10 @@ async def _candidates(address: str, network: Network) -> list[Candidate]:
 
 
 async def _restored_elsewhere(named: dict[str, Candidate], asked: set[str], network: Network) -> list[Candidate]:
-    """Return the other nodes with restored data that the ``named`` ones know of, directly or through further nodes."""
+    """Find nodes with restored data that are not among ``named``, but must be in the new cluster.
+
+    The search begins at ``named``, and follows the addresses that each node knows. It skips the addresses in ``asked``.
+    """
     found, latest = dict(named), [*named.values()]
     while further := {each for node in latest for each in (*node.join, *node.restored_callers)} - {*asked, *found}:
         addresses = await _resolved(further, network)
@@ -112,7 +117,7 @@ async def _restored_elsewhere(named: dict[str, Candidate], asked: set[str], netw
 
 
 async def _resolved(contacts: Iterable[str], network: Network) -> list[str]:
-    """Return the addresses of those contacts that have any."""
+    """Resolve the host names in ``contacts`` to addresses, and skip the names that cannot be resolved."""
     addresses: list[str] = []
     for contact in sorted(contacts):
         with contextlib.suppress(OSError):
@@ -127,7 +132,10 @@ def _empty(candidate: Candidate) -> Candidate:
 
 
 def _first_list(candidates: list[Candidate]) -> Create:
-    """Return the request that makes a cluster of the voters. The others add themselves once it runs."""
+    """Return the request that creates a cluster of the voters among ``candidates``.
+
+    Non-voters add themselves once the cluster runs.
+    """
     voters = [candidate for candidate in candidates if candidate.voting]
     if not voters:
         raise InputError("no cluster was created, because none of the nodes votes: turn the setting voting on")
@@ -145,7 +153,10 @@ def _first_list(candidates: list[Candidate]) -> Create:
 
 
 async def _start(request: Create, network: Network) -> list[NodeInfo]:
-    """Give the permissions until the cluster runs. An attempt to bootstrap uses them up, even if it fails."""
+    """Send the nodes the permission to create the cluster, wait until the cluster runs, and return its nodes.
+
+    The permission is sent repeatedly, because even a failed attempt to bootstrap uses it up.
+    """
     assert request.nodes
     addresses = [node.address for node in request.nodes.nodes]
     while True:

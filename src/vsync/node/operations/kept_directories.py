@@ -1,11 +1,14 @@
-"""Whether the data directories of removed nodes may go: once a majority of each service's nodes has its latest log.
+"""Decides whether the data directories of removed nodes may be deleted.
 
-The *holders* of a service are the voters that have had a member. If two of three hosts are replaced before the
-application runs on the new ones, one holder is left, and would be a majority by itself. The operator still counts three
-nodes. So here a new voter counts in the place of a removed holder, although the service does not wait for it.
+They may once a majority of each logged service's nodes has the service's latest log.
 
-The cluster has a watermark for each removed address. Such a node is taken for a holder, unless the command that removed
-it has found it to be none. So an interrupted command errs towards a warning.
+The *holders* of a service are the voters that have run a member, and so have a copy of its log. If two of three hosts
+are replaced before the application runs on the new ones, one holder is left, and would be a majority by itself. The
+operator still counts three nodes. So here a new voter counts instead of a removed holder, although the service does not
+wait for the new voter.
+
+The cluster has a watermark for each removed address. A removed node is assumed to have been a holder, unless the
+command that removed it found otherwise. So an interrupted command errs towards a warning.
 
 Spec: Replacement, Recovery (MustKeep).
 """
@@ -44,7 +47,7 @@ UNCONFIRMED: Final = "no node has confirmed that the remaining nodes have the la
 
 @frozen(kw_only=True)
 class ServiceNodes:
-    """The listed nodes of one logged service, by their addresses."""
+    """The addresses of the cluster's nodes, grouped by whether they have the log of one service."""
 
     holders: frozenset[str]  # those that count in its quorums
     latest: frozenset[str]  # those whose members run, and have its latest log
@@ -52,9 +55,9 @@ class ServiceNodes:
 
 
 def has_only_grown(listed: NodeList) -> bool:
-    """Whether the additions and promotions of the listed nodes account for all changes of the list.
+    """Return whether the cluster's list of nodes has changed only by additions and promotions.
 
-    If not, a node may have been removed, even if no watermark says so: 0.4.0 and earlier have raised none.
+    If not, a node may have been removed, even if no watermark says so: releases up to 0.4.0 recorded no removals.
     """
     added = [node for node in listed.nodes if node.added]
     changes = len(added) + sum(node.role == "voter" for node in added)
@@ -62,7 +65,10 @@ def has_only_grown(listed: NodeList) -> bool:
 
 
 def successors(new: Collection[str], watermarks: Mapping[str, int]) -> int:
-    """Return how many of the new nodes count in the place of a removed holder.  Spec: Replacement!Successors."""
+    """Return how many of the ``new`` nodes count as replacements for removed nodes that may have had a log.
+
+    Spec: Replacement!Successors.
+    """
     removals = removals_in(watermarks)
     if len(removals) >= REMOVED_MAX:  # further removals have left no trace
         return len(new)
@@ -70,14 +76,22 @@ def successors(new: Collection[str], watermarks: Mapping[str, int]) -> int:
 
 
 def has_enough_copies(copies: int, nodes: int) -> bool:
-    """Whether a service can do without removed nodes. Half may be one disk.  Spec: Recovery!HasEnoughCopies."""
+    """Return whether a majority of a service's nodes has its latest log, so that removed nodes are not needed.
+
+    Half would not be enough, because half may be a single disk.
+
+    Spec: Recovery!HasEnoughCopies.
+    """
     return 2 * copies > nodes
 
 
 async def reason_to_keep(running: Sequence[str], network: Network, seconds: float = SETTLE_SECONDS) -> str:
-    """Return why the data directories of removed nodes must be kept, or "" if they may go.  Spec: Replacement!MustKeep.
+    """Return why the data directories of removed nodes must be kept, or "" if they may be deleted.
 
-    This asks the ``running`` nodes in turn, until one confirms all services, or so many ``seconds`` have passed.
+    This asks the nodes in ``running`` in turn, until one confirms that all services have enough copies. It gives up
+    after ``seconds``.
+
+    Spec: Replacement!MustKeep.
     """
     reason = UNCONFIRMED
     loop = asyncio.get_running_loop()
@@ -92,7 +106,11 @@ async def reason_to_keep(running: Sequence[str], network: Network, seconds: floa
 
 
 async def standing_reason_to_keep(address: str, status: Mapping[str, Any], network: Network) -> str:
-    """Return the ``reason_to_keep`` that still stands at the node with this status, or ""."""
+    """Return why the data directories of previously removed nodes must still be kept, or "" if they need not.
+
+    ``status`` is the status report of the node at ``address``. Unlike ``reason_to_keep``, this first checks whether any
+    node was removed, and does not wait for members to catch up.
+    """
     # Both signs of a removal are needed: a move changes the list too, and a refused removal may leave a watermark.
     watermarks = status["watermarks"]
     if not (status["list_version"] and removals_in(watermarks) and logged_services(watermarks)):
@@ -108,7 +126,10 @@ async def standing_reason_to_keep(address: str, status: Mapping[str, Any], netwo
 
 
 async def note_whether_holder(node: str, contact: str, network: Network) -> None:
-    """Before a node is removed, tell the cluster if it is no holder, so that no new voter will count in its place."""
+    """Record in a watermark whether ``node``, which is about to be removed, has the log of any service.
+
+    If the node has no log, no new voter is later counted as its replacement. ``contact`` is the address to ask.
+    """
     with contextlib.suppress(InputError, TimeoutError):
         async with asyncio.timeout(SETTLE_SECONDS):
             services, status = await _survey(contact, network)
@@ -125,7 +146,10 @@ async def note_whether_holder(node: str, contact: str, network: Network) -> None
 
 
 def _shortage(services: Mapping[str, ServiceNodes], status: Mapping[str, Any]) -> str:
-    """Name the services that may depend on the disk of a removed node, each with the nodes that lack its log."""
+    """Return a message that names the services which may still depend on a removed node's disk, or "" if none does.
+
+    For each service, the message lists the nodes that lack its latest log.
+    """
     short = []
     for name, nodes in services.items():
         places = successors(nodes.new, status["watermarks"])
@@ -137,7 +161,10 @@ def _shortage(services: Mapping[str, ServiceNodes], status: Mapping[str, Any]) -
 
 
 async def _survey(address: str, network: Network) -> tuple[dict[str, ServiceNodes], dict[str, Any]]:
-    """Return the nodes of each logged service, and the status. Raises ``InputError`` if a node does not answer."""
+    """Return which nodes have the log of each logged service, and the status of the node at ``address``.
+
+    Raises ``InputError`` if a node does not answer.
+    """
     status = await status_of(address, network)
     answer = (await answer_of(address, network, Nodes())).answer
     assert answer is not None
@@ -159,10 +186,15 @@ async def _survey(address: str, network: Network) -> tuple[dict[str, ServiceNode
 def _service_nodes(
     listed: NodeList, latest: Collection[str], reported: Collection[str], named: Collection[str]
 ) -> ServiceNodes:
-    """Combine the list with the holders and the ``nodes=`` that a member has reported.  Spec: Recovery!ServiceNodes.
+    """Build the ``ServiceNodes`` of one service from the cluster's list of nodes and from a member's report.
 
-    Only a member can tell a founder without a log from a node at which the service is not meant to run. If none has
-    reported that, all voters count.
+    ``latest`` has the nodes with the latest log. ``reported`` has the nodes that count in the service's quorums, and
+    ``named`` is its ``nodes=`` argument.
+
+    If no member has reported, all voters count. Only a member can distinguish an original node that lacks its log from
+    a node at which the service is not meant to run.
+
+    Spec: Recovery!ServiceNodes.
     """
     voters = [node.address for node in listed.nodes if node.role == "voter"]
     holders = frozenset(reported or voters).intersection(node.address for node in listed.nodes)

@@ -24,9 +24,10 @@ NodesByService = dict[str, tuple[str, ...]]
 async def evict(address: str, process: Address, network: Network) -> tuple[str, bool]:
     """Exclude a process from all its groups, through the node at ``address``.
 
-    If its whole node hangs and is being spared for a state transfer, the others exclude that node with all its
-    processes. Returns the address of the process's node, and whether the whole node was excluded. Raises ``InputError``
-    if there is no such process, or its node does not answer.
+    Returns the address of the process's node, and whether that whole node was excluded. The whole node is excluded if
+    it hangs, and the others have only been waiting for it because they need a state from it.
+
+    Raises ``InputError`` if there is no such process, or its node does not answer.
     """
     if process.kind is not Kind.PROCESS:
         raise InputError(f"{process} is not a process: name one such as 2.1.3, as `vsync status` lists them")
@@ -46,10 +47,15 @@ async def evict(address: str, process: Address, network: Network) -> tuple[str, 
 
 @frozen
 class Lobby:
-    """The ``nodes`` whose members wait to restart a service, and the watermark and value that would allow it.
+    """Describes the members that are waiting to restart a logged service, for ``vsync force-recovery``.
 
-    ``ahead`` are the running nodes that have written its latest log, and have no member. They may have lost that log.
-    It ``is_empty`` if none of the ``nodes`` has a record of writing a log.
+    Attributes:
+        service: The name of the service.
+        nodes: The addresses of the nodes whose members are waiting.
+        watermark: The name of the watermark that allows exactly these members to restart the service.
+        start: The value to which that watermark must be raised.
+        ahead: The running nodes that have written the latest log, but have no member. They may have lost that log.
+        is_empty: Whether none of ``nodes`` has a record of writing a log.
     """
 
     service: str
@@ -83,9 +89,9 @@ async def waiting_to_restart(address: str, service: str, network: Network) -> Lo
 
 
 async def force_restart(address: str, lobby: Lobby, network: Network) -> bool:
-    """Let exactly these members restart their service from a log that may be outdated, and return whether they did.
+    """Let the members in ``lobby`` restart their service from a log that may be outdated.
 
-    Raises ``InputError`` if the waiting members have changed.
+    Returns whether they did so within ``RESTART_SECONDS``. Raises ``InputError`` if the waiting members have changed.
     """
     if await waiting_to_restart(address, lobby.service, network) != lobby:
         raise InputError(
@@ -102,6 +108,6 @@ async def force_restart(address: str, lobby: Lobby, network: Network) -> bool:
 
 
 async def _logs(address: str, network: Network) -> tuple[NodesByService, NodesByService]:
-    """Return the running nodes that have the latest log, and those that have none."""
+    """Return two mappings by service: the running nodes with its latest log, and the running nodes without a log."""
     answer = (await answer_of(address, network, Nodes())).answer
     return (answer and answer.latest_logs) or {}, (answer and answer.no_logs) or {}
