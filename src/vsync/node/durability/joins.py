@@ -1,4 +1,4 @@
-"""What becomes of the log with which a member joins a running group.
+"""Decides what happens to the old log of a member that joins a running group.
 
 A joiner gets the state of the group, and replaces its log with that. Normally the group has all that the log has. But
 suppose that a and b log the update x, all fail, and c restarts the service without x. When a comes back, its log is
@@ -97,7 +97,8 @@ def replacing(log: Mark, group: Mark) -> list[Mark]:
     """
     sources = []
     for source, after in pairwise((*group.restarts, group)):
-        is_skipped = source.starts < log.starts < after.starts  # a start that failed before any view was covered
+        # True if the joiner's log is from a start that failed before any view was covered.
+        is_skipped = source.starts < log.starts < after.starts
         if source.sufficed and (may_be_same_start(log, source) or is_skipped):
             sources.append(source)
     return sources

@@ -5,7 +5,7 @@ A member opens its log, and then enters the group in one of two ways::
     open -> restart -> claim   -> admit      it is the one to restart the group
     open -> join    -> compare -> admit      the group is running
 
-From then on it applies updates, writes them, and replies. It may reply only in a view that is *covered*, which takes
+It then applies updates, writes them, and replies. It may reply only in a view that is *covered*, which takes
 three steps: the members of the view are at least half of the holders; all of them have logged it; and then the
 watermark is raised to it. In that order, every majority of the holders has a log that reaches the watermark. If a
 member raised it after its own write alone, and then failed for good, the others would wait for its log for ever.

@@ -1,9 +1,9 @@
-"""How a logged service restarts after all its members have failed: from which log, and with which number.
+"""Decides how a logged service restarts after all its members have failed: from which log, and with which number.
 
-Members that find no group wait in a *lobby*, a group of their own, and show each other how far their logs go.
-Normally the watermark decides: a log that
-reaches it has every acknowledged update, and one that falls short restarts the group only if an operator says so. If
-the watermarks themselves may be lost, the logs have to vouch for each other.
+Members that find no group wait in a *lobby*, a group of their own, and show each other how far their logs go. Normally
+the watermark decides. A log that reaches the watermark has every acknowledged update, and a log that falls short
+restarts the group only if an operator says so. If the watermarks themselves may be lost, the decision rests on
+comparing enough logs.
 
 Spec: DurabilityDecisions (Whether a log suffices; Starts and eras).
 Paper: Birman and Joseph 1987, sections 3.6 and 3.8; Skeen 1985.
@@ -109,7 +109,7 @@ def awaited(marks: Marks, survey: Survey) -> frozenset[str]:
     if listing.strict and len(undamaged) < len(marks) and not is_majority(undamaged, counted):
         # Damage to the last write of a log looks like a write that the power failure has torn.
         worth_it = counted
-    # A majority of the holders has had its say, and the members of running nodes have had time to come.
+    # A majority of the holders is present, and the members of running nodes have had time to come.
     elif survey.waited and is_majority(marks, counted):
         return frozenset()
     else:
@@ -240,7 +240,7 @@ def last_to_fail(marks: Marks, listing: Listing) -> str:
 def reloaded(log: Mark, survey: Survey, starter: str) -> Mark:
     """Return the ``Mark`` with which the group begins when the process ``starter`` restarts it from ``log``."""
     starts = next_starts(log, survey)
-    # Joiners with longer logs later read `sufficed` to tell whether their further updates can have been acknowledged.
+    # Joiners with longer logs later read `sufficed` to find out whether their extra updates may have been acknowledged.
     mark = restarted(log, starts, starter, sufficed=survey.known.is_trusted and not survey.forced)
     era = starts if begins_era(log, survey) else log.era
     return replace(mark, holders=holders_at_start(log, survey), era=era)
@@ -265,7 +265,7 @@ def next_starts(log: Mark, survey: Survey) -> int:
     may_repeat = log.starts > 0 and not known.is_trusted  # an absent log may have the next number
     # The number of an era comes from the clock, so it exceeds the starts of absent logs too.
     starts = next_era(last, survey.clock) if starts_over(log, survey) or may_repeat else last + 1
-    return max(starts, known.era)  # or the group's logs would count as from before the restore
+    return max(starts, known.era)  # otherwise the group's logs would seem to predate the restore
 
 
 def starts_over(log: Mark, survey: Survey) -> bool:

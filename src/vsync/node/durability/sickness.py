@@ -10,8 +10,8 @@ Three drivers apply the rule. They differ in what they measure, and in how they 
 - a daemon, to the silence of a member's process, which cannot act for itself: ``vsync.node.server.hangs``;
 - a node, to the writes of its votes: ``vsync.node.supervision.node_sickness``.
 
-One disk can thus send away both a member and its node. The member returns only after the node: the probations add up.
-A process that crashes remembers nothing, so the other members keep its ``Record``. A node keeps its own.
+One disk can thus make both a member and its node leave. The member returns only after the node: the probations add up.
+A process that crashes remembers nothing, so the other members maintain its ``Record``. A node maintains its own record.
 
 Spec: Sickness.
 """
@@ -97,7 +97,8 @@ class Lag:
         in_a_row = takewhile(lambda each: each >= self.slow_seconds, waits)
         slow = [each for each in waits if each >= self.slow_seconds]
         lost_seconds = max(self._lost_in(in_a_row), self._lost_in(slow) - HICCUP_SECONDS)
-        # The median, or one long hiccup would send it away after a time in which all have been a bit slow.
+        # We take the median. Otherwise one long hiccup would make a member leave after a time in which all were a bit
+        # slow.
         return median_high(slow) if lost_seconds >= self._patience_seconds else 0
 
     def _lost_in(self, waits: Iterable[float]) -> float:
@@ -183,7 +184,8 @@ class SicknessMachine:
 
         Spec: Sickness!MayVouch.
         """
-        # If it vouched while it asks, a and b could each count on the other and on c, and both leave.
+        # A member that is itself asking must not confirm. Otherwise a and b could each rely on the other and on c, and
+        # both leave.
         return not self.may_be_leaving and self._is_far_behind(asker_seconds, max(own_seconds, self.lag.worst_seconds))
 
     @property
@@ -192,7 +194,7 @@ class SicknessMachine:
         return self.lag.latest_seconds >= HUNG_SECONDS
 
     def answers_received(self, others: Others, *, can_continue: bool = False) -> bool:
-        """Decide from the peers' answers to ``ask`` whether this lagging member or node leaves. True means that it does.
+        """Decide from the peers' answers to ``ask`` whether this lagging member or node leaves, and return True if so.
 
         Spec: Sickness!Leave, Sickness!LeaveHung, Sickness!Stay.
 
@@ -235,7 +237,8 @@ class SicknessMachine:
             return "" if completes_majority else symptom
         if self._well_since is None:
             self._well_since = now
-        is_needed = not is_majority(others.healthy, others.holders)  # now it can also replace one that lags
+        # Once healthy, it can also replace a peer that lags.
+        is_needed = not is_majority(others.healthy, others.holders)
         return "" if is_needed or now - self._well_since >= record.probation_seconds else record.cause
 
     def _is_far_behind(self, seconds: float, other_seconds: float) -> bool:
@@ -280,7 +283,8 @@ class SicknessMachine:
         Spec: Sickness!Forgive.
         """
         record = self._records.get(node, Record())
-        # One that has said why it leaves is sick until it is back. One that flaps and falls silent has been stopped.
+        # A member that has announced why it leaves is sick until it is back. A flapping member that falls silent is
+        # assumed to have been stopped, so its record expires.
         is_still_sick = record.is_out and record.cause not in ("", "flapping")
         return record if is_still_sick or now - record.since < STABLE_SECONDS else Record(is_out=record.is_out)
 

@@ -27,7 +27,7 @@ The code uses these further terms:
   restart by a majority. The node *counts* in such a restart only if it has lost no vote that matters.
 - A *witness* answers for an ended site from its stored votes, so that the other sites can still decide the next view.
   The votes are then said to *testify*. A pledge *seals* the votes, which means that they no longer testify.
-- A node is *strict* if it does not set ``prefer_availability``, and has a data directory or no vote.
+- A node is *strict* if it does not set ``prefer_availability``, and either has a data directory or does not vote.
 
 The modules are:
 

@@ -89,12 +89,12 @@ class Observation:
 
 @frozen(kw_only=True)
 class Store:
-    """Write the machine's ``stored`` to disk. If that fails, carry out no further effect, and stop the node."""
+    """An effect: write the machine's ``stored`` to disk. If that fails, skip all further effects, and stop the node."""
 
 
 @frozen(kw_only=True)
 class Announce:
-    """Send the machine's ``hello`` to all nodes."""
+    """An effect: send the machine's ``hello`` to all nodes."""
 
 
 @frozen(kw_only=True)
@@ -130,14 +130,14 @@ class RequestJoin:
 
 @frozen(kw_only=True)
 class EndSite:
-    """End the site, if there is one. The node makes a new attempt."""
+    """An effect: end the current site, if there is one. The node then tries to become a new site."""
 
     reason: str  # why, for the log
 
 
 @frozen(kw_only=True)
 class StopNode:
-    """Close the node cleanly."""
+    """An effect: close the node cleanly."""
 
     reason: str  # why, for the operator
 

@@ -65,7 +65,7 @@ class LifecycleMachine(LifecycleState):
         super().__init__(settings, name, may_be_dialled_late=may_be_dialled_late)
         self._waited_seconds = 0  # for how long it has been pledged or joining
         self._stranded_seconds = 0  # for how long its site, without a quorum, has prevented a restart
-        self._deferred: Hello | None = None  # the announcement of a later era whose view its site should get soon
+        self._deferred: Hello | None = None  # an announcement of a later era, whose view the site should get soon
         self._deferred_seconds = 0  # for how long the list of nodes in `_deferred` has not been adopted
         # Whether each action adds a record of itself to its effects.
         self.recording = bool(settings.steps or settings.record)
@@ -111,7 +111,7 @@ class LifecycleMachine(LifecycleState):
             self._restore_roster(stored)
             self.stored = stored
         self.was_damaged = was_damaged
-        # The setting `new` may have been left on. If it still counted after the node has run, a majority of such nodes
+        # The setting `new` may have been left on. If it still applied after the node has run, a majority of such nodes
         # could bootstrap a second system.
         return self._start(new=self.settings.new and not self.stored.system and not was_damaged)
 
@@ -423,7 +423,8 @@ class LifecycleMachine(LifecycleState):
             is_ahead = hello.view > view.id
         else:
             is_ahead = is_superseded(system, [hello])
-        # A first list is news only after a restore. Otherwise empty nodes with different settings would swap lists.
+        # A list of version 0 is adopted only after a restore. Otherwise empty nodes with different settings would swap
+        # lists.
         is_news = listed.version or restored_at(hello.cluster) > restored_at(roster.cluster)
         if is_ahead and is_news:
             return self.list_learned(hello.cluster, listed, runs=bool(hello.view))
@@ -534,7 +535,8 @@ class LifecycleMachine(LifecycleState):
         roster.adopt(cluster, listed, self.view.id if self.view else 0)
         is_another = before != (roster.cluster, roster.number)  # whether the node has a new identity
         if self.discovery.site and roster.is_removed and self.may_return:
-            return self._store_roster()  # it has made room just as it came back; `reconsider` ends the site
+            # It was dropped from a full list just as it came back; `reconsider` ends the site.
+            return self._store_roster()
         if self.discovery.site and (is_another or not roster.me):
             return self.refused(WAS_REMOVED)  # the file keeps the number of the site, whose last votes are to come
         effects = self._store_roster()

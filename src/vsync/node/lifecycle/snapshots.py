@@ -17,12 +17,14 @@ from vsync.types import NodeList, SiteView
 
 
 def snapshot(state: LifecycleState) -> dict[str, Any]:
-    """Return the variables of a node."""
+    """Return the lifecycle variables of a node as JSON, in the form that the TLA+ specification uses."""
     return {"attempt": _attempt(state), "disk": _disk(state), "context": _context(state)}
 
 
 def _attempt(state: LifecycleState) -> dict[str, Any]:
-    """Return the variable ``attempt``: the phase, and the offer that the node has taken."""
+    """Return the specification's variable ``attempt``: the node's phase, and the invitation or grant it has
+    accepted.
+    """
     attempt = state.discovery
     if state.view:
         phase = "running"
@@ -66,7 +68,7 @@ def _disk(state: LifecycleState) -> dict[str, Any]:
 
 
 def _context(state: LifecycleState) -> dict[str, Any]:
-    """Return what the specification leaves to its environment."""
+    """Return the facts that the specification leaves to its environment, such as the node's identity and the time."""
     roster, votes = state.roster, state.stored.votes.get(state.discovery.incarnation)
     return {
         "cluster": roster.cluster,

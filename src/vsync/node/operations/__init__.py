@@ -11,7 +11,7 @@ receives them. The commands in ``vsync.cli.cluster`` add the arguments and the o
   (``vsync force-quorum``). They do so in ``vsync.node.site.quorum_recovery``.
 - ``operator_commands``: excludes a process (``vsync evict``), and lets the waiting members of a logged service restart
   it from a log that may be outdated (``vsync force-recovery``).
-- ``kept_directories``: tells whether the data directories of removed nodes must be kept.
+- ``kept_directories``: determines whether the data directories of removed nodes must be kept.
 
 Backup and restore are in ``vsync.tools.durability``.
 

@@ -308,7 +308,7 @@ def _named(answer: NodesAnswer, name: str | int) -> ListedNode:
 
 
 def described(answer: NodesAnswer) -> list[NodeInfo]:
-    """Return the nodes that an answer lists."""
+    """Convert the list of nodes in a node's answer to ``NodeInfo`` objects."""
     return [
         NodeInfo(n.number, n.address, n.machine, n.role, n.number in answer.running if answer.running else None)
         for n in answer.nodes.nodes

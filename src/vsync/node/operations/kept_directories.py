@@ -49,9 +49,9 @@ UNCONFIRMED: Final = "no node has confirmed that the remaining nodes have the la
 class ServiceNodes:
     """The addresses of the cluster's nodes, grouped by whether they have the log of one service."""
 
-    holders: frozenset[str]  # those that count in its quorums
-    latest: frozenset[str]  # those whose members run, and have its latest log
-    new: frozenset[str]  # those that were added, and would become holders if they got a member
+    holders: frozenset[str]  # the nodes that count in the service's quorums
+    latest: frozenset[str]  # the nodes whose members run, and have the latest log
+    new: frozenset[str]  # the nodes that were added, and would become holders if they got a member
 
 
 def has_only_grown(listed: NodeList) -> bool:

@@ -25,7 +25,7 @@ async def evict(address: str, process: Address, network: Network) -> tuple[str, 
     """Exclude a process from all its groups, through the node at ``address``.
 
     Returns the address of the process's node, and whether that whole node was excluded. The whole node is excluded if
-    it hangs, and the others have only been waiting for it because they need a state from it.
+    it hangs, and the others have tolerated that only because of a state transfer.
 
     Raises ``InputError`` if there is no such process, or its node does not answer.
     """

@@ -6,7 +6,7 @@ below, only ``watermarks`` and ``witnesses`` last longer. Begin with ``driver``.
 
 - ``driver``: gives the site its datagrams, timers and calls, and carries out its effects. It stores changed votes
   (``vsync.node.storage``) before it sends anything, and decides when to acknowledge deliveries.
-- ``site_services``: creates the leases, flow control and state holders of a site, and passes each change to them. It
+- ``site_services``: creates the helpers below, such as leases and flow control, and passes each change to them. It
   also answers a process that has raised a watermark.
 - ``notices``: the queue of notices for one process, which holds them back while the site has no lease.
 - ``recorder``: the lines and files of a trace, for ``vsync check``.
@@ -15,7 +15,7 @@ below, only ``watermarks`` and ``witnesses`` last longer. Begin with ``driver``.
 
 While the site runs:
 
-- ``leases``: renews the site's lease on a timer, grants those of the others, and tells the site whom it may vote out.
+- ``leases``: renews the site's lease on a timer, grants those of the others, and determines whom the site may vote out.
   The rules that it follows are in ``vsync.protocols.lease``.
 - ``view_checks``: asks a majority whether the site's view is still the latest, for reads that rely on no clock.
 - ``flow``: flow control. It announces which destinations have a slow reader here, and tells the local processes for
@@ -35,6 +35,10 @@ When sites end:
   an operator's order to force quorum.
 - ``witnesses``: the other end, at which a node replies for its ended sites.
 - ``resignation``: at a clean stop, the node stays as a witness until the others have a view without it.
+
+A *system* is one run of the cluster, and a ``Hello`` is what each node announces about itself to the others. A *notice*
+is an event or a result that the site sends to one of its processes. A site is *active* while it holds a lease. A silent
+site is *spared* if the others suspect it, but do not exclude it yet.
 
 A site serves its processes only while it holds a lease. Suppose that A is partitioned, and B and C install a view
 without it and complete an update. A's failure detector may not have noticed anything yet, so A would still answer reads

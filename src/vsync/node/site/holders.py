@@ -1,4 +1,6 @@
-"""State holders: while a joiner waits for a state, the members that it depends on are not excluded for being slow.
+"""Keeps the members that have a group's state from being excluded as slow while a joiner waits for that state.
+
+In this module, a *holder* is a member that has the state.
 
 A synchronous ``save()`` or ``load()`` blocks the event loop, and an embedded node falls silent with it. To a failure
 detector that looks like a crash, but the kernel of its host still accepts connections. So a silent site is *spared*
@@ -30,23 +32,35 @@ OVERDUE_MS: Final = 300
 """A site is probed after this much silence, so that the result is known soon after it is suspected."""
 POLL_SECONDS: Final = 0.1
 GRACE_SECONDS: Final = 1
-"""How long a last holder stays spared after nobody waits for it, since its next heartbeat may be in flight."""
+"""How long the only site with a state is still protected from exclusion after the last joiner stops waiting.
+
+The site's next heartbeat may be in flight.
+"""
 NEEDED_SECONDS: Final = 2
-"""How long it stays needed then: time to learn from the stream, or from the next view, that the joiner has failed."""
+"""How long ``Holders.is_needed`` stays true for a process after the last joiner stops waiting for its state.
+
+This leaves time to learn from the stream, or from the next view, that the joiner has failed.
+"""
 
 Start = Callable[[Coroutine[Any, Any, None]], asyncio.Task[None]]
 
 
 @define
 class Probe:
-    """The probe of a silent site, and the time at which sparing it ``ends``."""
+    """A task that checks whether a silent site's host still accepts connections.
+
+    ``ends`` is the time after which the site may be excluded whatever the result.
+    """
 
     task: asyncio.Task[None]
     ends: float
 
 
 class Holders:
-    """One site's knowledge of who holds which state. ``start`` runs a task until the node closes."""
+    """Decides which silent sites and slow processes must not be excluded, because a state transfer depends on them.
+
+    ``start`` is a function that runs a background task until the node closes.
+    """
 
     def __init__(self, driver: Driver, system: str, peers: Peers, settings: Settings, start: Start) -> None:
         self._driver = driver
@@ -67,18 +81,23 @@ class Holders:
         return tuple((name, client.address) for client in clients for name in client.awaited())
 
     def is_needed(self, process: Address) -> bool:
-        """Return whether a process must stay however slow it is: it is the youngest holder of an awaited state.
+        """Return whether a process must not be excluded, however slow it is, because a joiner needs its state.
 
-        If all holders hang, their sites exclude the older ones, and so agree on the survivor without communicating.
-        It stays needed for a moment after the wait: a joiner that has crashed looks like a holder until the next view.
+        This protects only the youngest member that has the state. If all such members hang, their sites exclude the
+        older ones, and so agree on the survivor without communicating.
+
+        The protection lasts a moment longer than the joiner waits, because a crashed joiner seems to have the state
+        until the next view.
         """
         self._note_needed(self._transfers())
         return process in self._needed_until
 
     def spared(self) -> set[Address]:
-        """Return the suspected sites that this one must not propose for exclusion.
+        """Return the suspected sites that must not be excluded yet, because they may only be busy with a state
+        transfer.
 
-        The agreement on site views then excludes the other suspected sites.
+        This also starts and stops the probes that check whether those sites' hosts are alive. Other suspected sites are
+        excluded as usual.
 
         Spec: StateStream!Exclude.
         """
@@ -107,7 +126,10 @@ class Holders:
         return alive.intersection(self._site.suspected())
 
     def stop_sparing(self, site: Address) -> bool:
-        """Stop sparing a silent site at an operator's request, and return whether it was spared."""
+        """Allow the exclusion of a silent site that was being waited for because of a state transfer.
+
+        An operator asks for this. Returns whether the site was being waited for.
+        """
         if probe := self._probes.get(site):
             probe.task.cancel()
         return probe is not None
@@ -123,7 +145,10 @@ class Holders:
         self._needed_until |= {holders[-1]: now + NEEDED_SECONDS for holders, waiting in transfers if waiting}
 
     def _may_run(self, site: Address) -> bool:
-        """Whether the site's node has announced nothing else. One that stops cleanly outlives its site."""
+        """Return whether ``site`` may still be running, according to its node's last announcement.
+
+        A node that stops cleanly stays connected after its site has ended, so a connection alone proves nothing.
+        """
         hello = self._peers.hello_of(site, self._system)
         return hello is not None and not is_witness(site, self._system, hello)
 
@@ -133,10 +158,10 @@ class Holders:
             self._driver.host.review()
 
     def _transfers(self) -> Iterator[tuple[list[Address], set[Address]]]:
-        """Yield for each group whose state is awaited its holders, oldest first, and the waiting processes.
+        """Yield a pair for each state transfer: the members with the state, oldest first, and the joiners that wait.
 
-        If these disappear without the state, the group is still yielded for a while, because its holder may still be
-        saving.
+        If the joiners disappear without the state, the pair is still yielded for a while, because the donor may still
+        be saving.
         """
         view, now = self._site.agreed_view(), self._loop.time()
         hellos = [self._peers.hello_of(site, self._system) for site in view.sites] if view else []
@@ -153,7 +178,11 @@ class Holders:
                 del self._awaited[name]
 
     async def _probe(self, site: Address) -> None:
-        """Stay connected while the site's process exists but is paused; a running one closes a silent connection."""
+        """Hold a connection to a silent site's port, and return when the connection fails or is closed.
+
+        The connection stays open while the site's process is paused. A running process closes a connection that sends
+        nothing.
+        """
         with contextlib.suppress(OSError), contextlib.closing(Connection(lambda *_: None)) as connection:
             await self._peers.network.probe(self._peers.address_of(site.site), connection)
             await connection.ended()

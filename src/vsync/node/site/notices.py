@@ -1,4 +1,7 @@
-"""The ordered queue of notices for one process. They wait while the site has no lease, or behind a reserved slot."""
+"""The ordered queue of notices (events and results of calls) that a site sends to one of its processes.
+
+Notices wait while the site has no lease, and behind a position that is reserved for a notice yet to come.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,10 @@ class Slot:
 
 
 class Notices:
-    """Passes notices to a listener while it ``is_open``. ``held_bytes`` is the size of the queued messages."""
+    """Passes events and results to a process's listener in order, and queues them while ``is_open`` is false.
+
+    ``held_bytes`` is the size of the queued messages.
+    """
 
     def __init__(self, listener: calls.NoticeListener, *, is_open: bool) -> None:
         self.is_open = is_open
@@ -28,10 +34,10 @@ class Notices:
         return not self._held
 
     def emit(self, notice: calls.Notice) -> None:
-        """Pass a notice on, or queue it.
+        """Pass a notice to the process, or queue it if the queue is paused or earlier notices are waiting.
 
-        For a call without an id, ``Done`` is dropped. A ``Refusal`` is never queued, because it has to end the process
-        before its next call is made.
+        Calls without an id get special treatment. Their ``Done`` is dropped. Their ``Refusal`` skips the queue, because
+        it has to end the process before its next call is made.
         """
         if type(notice) is calls.Done and not notice.id:
             return
@@ -61,7 +67,9 @@ class Notices:
         self._release()
 
     def cancel(self, slot: Slot, group: str) -> None:
-        """Release the slot of a join, and drop the later notices about its group."""
+        """Remove the slot that was reserved for a join's result, and drop the queued views and similar notices of
+        ``group``.
+        """
         held, index = list(self._held), self._held.index(slot)
         of_groups = (calls.View, calls.Configured, calls.Save, calls.Left)
         later = [each for each in held[index + 1 :] if not (isinstance(each, of_groups) and each.group == group)]

@@ -1,4 +1,4 @@
-"""What the replay of a recording needs, and no running node does.
+"""Support for replaying the recordings of earlier releases. A running node uses none of it.
 
 A recording has only the inputs of a site, so its replay has to decide as that site did:
 
@@ -29,7 +29,7 @@ CORRECTED_VERSION: Final = 8
 
 
 class UnbundlingSite(LinkedSite):
-    """A linked site that also takes bundles."""
+    """A ``LinkedSite`` that also accepts bundles, in which release 0.1.0 sent several small packets together."""
 
     def _hand_over(self, source: Address, packet: Any, now_ms: int, out: list[LinkedEffect]) -> None:
         packets = [decode_any_form(data) for data in packet.packets] if type(packet) is Bundle else [packet]
@@ -38,7 +38,10 @@ class UnbundlingSite(LinkedSite):
 
 
 def restore_bugs(site: Site, wire_version: int) -> None:
-    """Let a new site behave as those that have written recordings with this wire version."""
+    """Give a new site the bugs of the release that wrote a recording, so that the replay matches the recording.
+
+    ``wire_version`` identifies the release.
+    """
     if wire_version < CORRECTED_VERSION:
         restore_bugs_of_groups(site.groups)
         if site.detector:
@@ -46,7 +49,10 @@ def restore_bugs(site: Site, wire_version: int) -> None:
 
 
 def restore_bugs_of_groups(groups: GroupsMachine) -> None:
-    """Let a new state machine forget old failures, and tell no new site of any."""
+    """Give a new ``GroupsMachine`` the bugs of releases up to 0.6.0, so that their recordings can be replayed.
+
+    For example, those releases forgot old failures of processes, and reported no failures to new sites.
+    """
     groups.departed = _RecentlyDeparted()
     groups.newcomers = _ForgetfulNewcomers()
     groups.has_older_peers = True
@@ -54,12 +60,16 @@ def restore_bugs_of_groups(groups: GroupsMachine) -> None:
 
 
 def restore_bug_of_detector(detector: FailureDetectorMachine) -> None:
-    """Hearing most voters was not enough, so a non-voter's broken link could get a voter excluded."""
+    """Give a failure detector the bug of releases up to 0.6.0, so that their recordings can be replayed.
+
+    Those releases counted non-voters when they checked whether a site hears a majority. So a non-voter's broken link
+    could get a voter excluded.
+    """
     detector.hears_majority = lambda: 2 * len(detector.suspected) < len(detector.view)  # type: ignore[method-assign]
 
 
 class _RecentlyDeparted(Departed):
-    """A site remembered only the latest failures, and told no new site of them."""
+    """The set of failed processes as releases up to 0.6.0 had it: only the latest ones, and not sent to new sites."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -75,8 +85,10 @@ class _RecentlyDeparted(Departed):
 
 class _ForgetfulNewcomers(Newcomers):
     def note_joins(self, views: Mapping[Newcomer, int]) -> None:
-        """A process that came back could be welcomed on account of a view from before it left."""
+        """Do nothing, as in releases up to 0.6.0. A process that came back could thus be welcomed for an earlier
+        view.
+        """
 
     def removed(self) -> frozenset[Newcomer]:
-        """A newcomer whose group ended was reported as failed."""
+        """Return nothing, as in releases up to 0.6.0. A new member whose group ended was thus reported as failed."""
         return frozenset()

@@ -62,7 +62,10 @@ class _RecordingFile(AppendFile):
 
 
 class _Proxy:
-    """Stands in front of a state machine. It has its own ``inputs``, and leaves all queries to the machine."""
+    """Wraps a state machine so that its inputs can be recorded.
+
+    The functions in ``inputs`` replace the machine's methods of the same names. All other attributes are forwarded.
+    """
 
     def __init__(self, machine: object, inputs: dict[str, Callable[..., Any]]) -> None:
         self._machine = machine
@@ -76,7 +79,10 @@ class _Proxy:
 
 
 class SiteRecorder:
-    """Writes the trace of one site, its recording, or both. It needs a ``clock`` for ``record`` and for ``steps``."""
+    """Writes one site's trace (its events), its recording (its inputs), or both.
+
+    A ``clock`` is required if the setting ``record`` or ``steps`` is on.
+    """
 
     def __init__(self, settings: Settings, start: Start, log: Log, clock: Clock | None) -> None:
         has_trace = settings.steps or (settings.trace and not start.is_witness)
@@ -94,7 +100,7 @@ class SiteRecorder:
             self._recording = _RecordingFile(path, start, log)
 
     def recorded_site(self, site: Site) -> Site:
-        """Return what to call in place of a site, so that its inputs are recorded if they are needed."""
+        """Return a proxy for ``site`` that records each input, or ``site`` itself if inputs need not be recorded."""
         if self._trace:
             self._trace.names_from = site
         if not self._clock:
@@ -102,7 +108,7 @@ class SiteRecorder:
         return cast(Site, _Proxy(site, self._inputs("site", site, SITE_INPUTS)))
 
     def recorded_links(self, linked: LinkedSite) -> LinkedSite:
-        """Do the same for the site's links."""
+        """Return a proxy for the site's links that records each input, or ``linked`` if inputs need not be recorded."""
         if not self._clock:
             return linked
         self._links = linked.links
@@ -111,35 +117,43 @@ class SiteRecorder:
         return cast(LinkedSite, _Proxy(linked, inputs))
 
     def recorded_leases(self, machine: LeaseMachine) -> LeaseMachine:
-        """Do the same for the site's leases."""
+        """Return a proxy for the lease machine that records each input, or ``machine`` if inputs need not be
+        recorded.
+        """
         if not self._clock:
             return machine
         return cast(LeaseMachine, _Proxy(machine, self._inputs("lease", machine, LEASE_INPUTS)))
 
     def record(self, process: Address, effect: ToProcess) -> None:
-        """Record an event that a process is given, unless it follows from the inputs."""
+        """Write an event of a process to the trace.
+
+        This does nothing if the trace is derived from the site's inputs.
+        """
         if self._trace and not self._trace.is_derived:
             self._trace.record(process, effect)
 
     def crashed(self, process: Address, leaving: list[Address]) -> None:
-        """Record the end of a process, which had asked to leave these groups."""
+        """Record that a process has ended. ``leaving`` has the groups that it had asked to leave."""
         self._note("crashed", process, leaving)
 
     def marked(self, site: Address, label: str, sites: list[Address]) -> None:
-        """Record a site's decision about other sites."""
+        """Record that ``site`` has made a decision about ``sites``, such as evicting them.
+
+        ``label`` names the decision.
+        """
         self._note("marked", site, label, sites)
 
     def record_step(self, step: ActionTaken) -> None:
-        """Record the step of a witness."""
+        """Record a step that the node has taken on behalf of an ended site, from that site's stored votes."""
         self._note("record_step", step)
 
     def trace_step(self, step: ActionTaken) -> None:
-        """Write a step that only the trace has. It is no input of the site."""
+        """Write a step to the trace, but not to the recording, because the step is no input of the site."""
         if self._trace:
             self._trace.record_step(step)
 
     def write(self) -> None:
-        """Pass all that is recorded to the operating system."""
+        """Flush the buffered entries of the trace and the recording to the operating system."""
         if self._trace:
             self._trace.write()
         if self._recording:
@@ -155,7 +169,10 @@ class SiteRecorder:
         return {name: partial(self._call, f"{prefix}.{name}", getattr(machine, name)) for name in names}
 
     def _note(self, name: str, *arguments: object) -> None:
-        """Record a call of ``SiteTrace``, for what the node knows of and its site does not."""
+        """Call the method ``name`` of the trace, and add the call to the recording, so that a replay repeats it.
+
+        This is for facts that the node knows, but that do not follow from the site's inputs.
+        """
         self._add(f"trace.{name}", arguments, {}, None)
         if self._trace:
             getattr(self._trace, name)(*arguments)
@@ -163,7 +180,8 @@ class SiteRecorder:
     def _outgoing(self, linked: LinkedSite, effects: Iterable[SiteEffect], now_ms: int) -> Any:
         if not effects:
             return linked.outgoing(effects, now_ms)
-        number, _ = self._unsent.pop(id(effects), (0, None))  # for any other list than the site's, a replay departs
+        # If `effects` is not the very list that the site returned, no entry is found, and a replay diverges.
+        number, _ = self._unsent.pop(id(effects), (0, None))
         return self._call(OUTGOING, lambda *_: linked.outgoing(effects, now_ms), number, now_ms)
 
     def _call(self, name: str, method: Callable[..., Any], /, *arguments: Any, **keywords: Any) -> Any:

@@ -49,7 +49,10 @@ SITE_INPUTS: Final = tuple(
     for name, member in vars(Site).items()
     if getattr(member, "__qualname__", "") == f"Site.{name}" and not name.startswith("_") and name != "check"
 )
-"""The methods that ``Site`` itself defines. It inherits its queries."""
+"""The names of the methods of ``Site`` that count as inputs: those that it defines itself.
+
+Its queries are inherited.
+"""
 LINK_INPUTS: Final = ("datagram_received", "timer_fired", "reconnected")
 LEASE_INPUTS: Final = (
     "observe",
@@ -61,7 +64,10 @@ LEASE_INPUTS: Final = (
     "review",
 )
 OUTGOING: Final = "links.outgoing"
-"""The entry that hands the effects of an earlier entry to the links. It has that entry's number in their place."""
+"""The name of the entry that passes a site's effects to its links.
+
+Instead of the effects, the entry stores the number of the earlier entry that produced them.
+"""
 
 _METHODS: Final = {
     **{f"site.{name}": getattr(Site, name) for name in SITE_INPUTS},
@@ -80,10 +86,13 @@ _encode_effects: Final = msgspec.msgpack.Encoder(
 
 
 class Start(msgspec.Struct, frozen=True, kw_only=True):
-    """What a site is created from. ``first_view`` is that of its system, as far as the node knows.
+    """The header of a recording, with all that is needed to create the site again.
 
-    A witness answers for a site that has ended. Its recording has only its steps. ``marks_end`` promises that the file
-    ends with ``end_entry``. ``wire_version`` says how the site behaves; releases up to 0.6.0 did not write it.
+    ``first_view`` is the cluster's first view, as far as the node knows. ``marks_end`` promises that the file ends with
+    ``end_entry``. ``wire_version`` says how the site behaves; releases up to 0.6.0 did not write it.
+
+    ``is_witness`` means that the site had already ended, and that the recording has only the votes which its node cast
+    on its behalf.
     """
 
     release: str
@@ -126,14 +135,17 @@ def new_site(
     with_actions: bool,
     linked_class: type[LinkedSite] = LinkedSite,
 ) -> LinkedSite:
-    """Create a site as a node runs it, and so as its recording must be replayed."""
+    """Create a site with its links. Nodes and replays both use this, so that they configure the site alike."""
     pace = Pace(floor_ms=failure_ms, cap_ms=max(Pace().cap_ms, 2 * failure_ms))
     site = Site(who, bootstrap_view, recording=with_actions, pace=pace, recording_flushes=with_actions)
     return linked_class(site, recording=False, wide=True, stream=True)
 
 
 def checksum_of(effects: Iterable[object] | None) -> int:
-    """Return the checksum of effects, which is the same whether or not the site reports its actions."""
+    """Return a checksum of the effects of one input, by which a replay detects that it has diverged.
+
+    Recorded steps (``ActionTaken``) are left out, so the result does not depend on whether steps are recorded.
+    """
     proper = [
         effect.data[:HEADER_BYTES] if type(effect) is SendDatagram else effect
         for effect in effects or ()
@@ -143,13 +155,13 @@ def checksum_of(effects: Iterable[object] | None) -> int:
 
 
 def framed(value: Start | Entry) -> bytes:
-    """Return a value as it is written to the file."""
+    """Encode a header or an entry for the file, prefixed with its length and its CRC-32."""
     data = _encode(value)
     return _PREFIX.pack(len(data), fast_crc32()(data)) + data
 
 
 def end_entry(start: Start) -> Entry:
-    """Return the end mark. It has the form of an input that changes nothing."""
+    """Return the entry that marks a recording as complete. It has the form of an input that changes nothing."""
     return Entry(start.clock, "trace.marked", (), {"site": start.site, "label": END_OF_LOG, "sites": []}, 0)
 
 
@@ -167,7 +179,11 @@ def is_recording(path: Path) -> bool:
 
 
 def read(path: Path) -> tuple[Start, Iterator[Entry]]:
-    """Open a recording. All arguments of its entries are in ``keywords``. Raises ``InputError``, also later."""
+    """Open a recording, and return its header and an iterator over its entries.
+
+    Each entry has all its arguments in ``keywords``. Both this function and the iterator raise ``InputError`` for a
+    damaged file.
+    """
     frames = _frames(path)
     try:
         if (first := next(frames, None)) is None:
@@ -227,7 +243,7 @@ def _frames(path: Path) -> Iterator[bytes]:
 
 @cache
 def _parameters(name: str) -> dict[str, Any]:
-    """Return the types in which the arguments of an input are read, in their order."""
+    """Return the parameters of the input method ``name``, in order, each with the type into which it is decoded."""
     if name == OUTGOING:
         return {"input": int, "now_ms": int}
     return {key: _concrete(hint) for key, hint in get_type_hints(_METHODS[name]).items() if key != "return"}

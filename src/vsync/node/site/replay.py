@@ -26,19 +26,19 @@ from vsync.traces.format import GAP
 from vsync.types import Address
 
 _progress: Final = struct.Struct(">4x16sQQ").unpack_from
-"""Of a datagram: its link, the number of its fragment, and what it acknowledges."""
+"""Reads three fields from a datagram's header: its link, the number of its fragment, and what it acknowledges."""
 GAP_MS_MAX: Final = 1000
-"""A running site has an input at least so often, because it sends heartbeats."""
+"""The longest time between two inputs of a running site, which sends heartbeats at least this often."""
 ROUNDING_MS: Final = 5
 END_MS_MAX: Final = 250
-"""The last times of sites that end together differ by less than this."""
+"""Sites count as having ended together if the times of their last inputs differ by less than this."""
 
 
 class Replayed(NamedTuple):
-    """An input that a site has taken again.
+    """The result of replaying one input of a site.
 
-    ``number`` counts within its file, and ``at_ms`` from the beginning of its run. ``packets`` are those that the input
-    has brought the site, and ``lines`` are those of the trace.
+    ``number`` is the input's position in its file, and ``at_ms`` is its time since the run began. ``packets`` are the
+    packets that the site received with the input, and ``lines`` are the trace lines that the input produced.
     """
 
     site: SiteReplay
@@ -53,7 +53,10 @@ class Replayed(NamedTuple):
 
 
 class SiteReplay(SiteTrace):
-    """The replay of one recording. ``next`` is its next input, if any; ``cut_off`` says why there are no more."""
+    """Replays the recording of one site, input by input.
+
+    ``next`` is the next input, or None at the end. ``cut_off`` explains the end if the file is truncated.
+    """
 
     def __init__(self, path: Path, *, with_actions: bool) -> None:
         super().__init__(is_derived=True)
@@ -87,7 +90,10 @@ class SiteReplay(SiteTrace):
             self.bootstrapped(start.first_view)
 
     def step(self, *, with_lines: bool) -> Replayed:
-        """Give the site its next input."""
+        """Replay the site's next input, and return the result.
+
+        ``with_lines`` says whether to derive trace lines too.
+        """
         entry, error = self.next, None
         assert entry
         self._number += 1
@@ -114,7 +120,9 @@ class SiteReplay(SiteTrace):
         return [str(process) for process in self.linked.site.processes if process not in self._ended]
 
     def early_end(self) -> EarlyEnd | None:
-        """Return how the recording falls short; None if it is whole, or has not been replayed to its end."""
+        """Return a description of the truncation if the replay has found this recording to be truncated, or else
+        None.
+        """
         lacks_its_mark = self.start.marks_end and not self._has_end_mark and not self.next
         if not (self.cut_off or lacks_its_mark):
             return None
@@ -123,13 +131,13 @@ class SiteReplay(SiteTrace):
         return EarlyEnd(log=str(self.path), processes=running, site=site, lost=self.cut_off, clock=self.clock)
 
     def has_sent(self, datagram: bytes) -> bool:
-        """Whether the site has come far enough to send this datagram."""
+        """Return whether the replay of this site has come far enough for the site to have sent ``datagram``."""
         link, number, acknowledged = _progress(datagram)
         number_max, acknowledged_max = self._sent.get(link, (0, 0))
         return bool(number <= number_max and acknowledged <= acknowledged_max)
 
     def gaps(self) -> list[dict[str, Any]]:
-        """Return the lines which say that further events of its processes are missing."""
+        """Return a trace line for each of the site's group members, which says that its later events are missing."""
         for process in dict.fromkeys(process for process, _ in self._views):
             self._event("mark", process, label=GAP)
         lines, self._lines = self._lines, []
@@ -160,11 +168,12 @@ class SiteReplay(SiteTrace):
 
 
 class RunTime:
-    """The time since a run began.
+    """Computes for each replayed input the time since the run began.
 
-    The logical clock of an input is its host's wall clock, unless another host's is ahead. If one is an hour ahead, all
-    logical clocks jump by an hour, and nearly stand still once that host has failed. So times come from the monotonic
-    clock of each site, and the logical clock only says where that one starts.
+    The recorded logical clocks are not good enough for that. A logical clock follows its host's wall clock, unless
+    another host's is ahead. If one host is an hour ahead, all logical clocks jump by an hour, and nearly stand still
+    once that host has failed. So times come from the monotonic clock of each site, and the logical clock only says when
+    the site began.
     """
 
     def __init__(self) -> None:
@@ -174,7 +183,7 @@ class RunTime:
         self._offsets_ms: dict[SiteReplay, int] = {}  # from a site's monotonic clock to the time of the run
 
     def after(self, step: Replayed) -> int:
-        """Return the time of an input that was just repeated, in milliseconds."""
+        """Return the time of the input that was just replayed, in milliseconds since the run began."""
         # The call of a process has no time of its own. It shares that of the next input, which sends its packets.
         entry = step.site.next if step.site.next and step.site.next.name == OUTGOING else step.entry
         if entry.name.startswith("links."):
@@ -186,7 +195,10 @@ class RunTime:
         return self._times_ms.get(step.site, self.now_ms)
 
     def _offset_ms(self, monotonic_ms: int, clock: int) -> int:
-        """Return the offset of a site from its first time."""
+        """Return what to add to a site's monotonic clock to get the time since the run began.
+
+        The arguments are the monotonic time and the logical clock of the site's first input that has a time.
+        """
         gap_ms = max(0, clock - self._clock) // 1000 if self._offsets_ms else 0
         is_ahead = gap_ms > GAP_MS_MAX and any(site.next for site in self._offsets_ms)
         if is_ahead:  # a running site would have had inputs meanwhile, so this host's wall clock is wrong
@@ -200,7 +212,9 @@ class RunTime:
 
 
 class ClusterReplay:
-    """The replay of some recordings together. Iterate over it once: it ends after an input that is not as recorded.
+    """Replays the recordings of several sites together, in causal order.
+
+    Iterate over it once to get each input's result. It stops after an input whose effects differ from the recording.
 
     The recordings may be of several ``runs``, such as the starts of a cluster. Those are replayed one after the other.
 
@@ -210,7 +224,7 @@ class ClusterReplay:
 
     def __init__(self, paths: Iterable[Path], *, with_events: bool = False, with_actions: bool = False) -> None:
         self.sites: list[SiteReplay] = []
-        self._headless: list[EarlyEnd] = []  # the files that stop before they name their site
+        self._headless: list[EarlyEnd] = []  # the files that are truncated within their header
         for path in paths:
             try:
                 self.sites.append(SiteReplay(path, with_actions=with_actions))
@@ -241,7 +255,7 @@ class ClusterReplay:
                     return
 
     def early_ends(self) -> list[EarlyEnd]:
-        """Return how the recordings fall short, as far as they have been replayed."""
+        """Return a description of each recording that the replay so far has found to be truncated."""
         return [*self._headless, *(end for site in self.sites if (end := site.early_end()))]
 
     def is_restart(self, site: SiteReplay) -> bool:
@@ -250,7 +264,7 @@ class ClusterReplay:
         return any(each.start.site.site == who.site and each.start.site < who for each in self.runs[site.start.system])
 
     def is_at_the_end(self, step: Replayed) -> bool:
-        """Return whether the run ends with the latest input: nothing follows but the ends of other processes."""
+        """Return whether ``step``, the latest replayed input, ends its run: only the ends of processes follow it."""
         if step.at_ms < self._time.now_ms - END_MS_MAX:  # a wrong clock has sorted it behind inputs that came later
             return False
         sites = self.runs[step.site.start.system]
@@ -270,7 +284,10 @@ class ClusterReplay:
                 heapq.heappush(queue, (site.next.clock, index))
 
     def _check_sender(self, source: Address, arrival: Replayed) -> None:
-        """Note it if no recording has sent a datagram that has arrived."""
+        """Check that a replayed datagram appears in the recording of its sender, ``source``.
+
+        If not, this notes that the sender's recording is missing or truncated.
+        """
         receiver = arrival.site.start
         if (sender := self._by_name.get((receiver.system, source, 0))) is None:
             self.missing.add(source)

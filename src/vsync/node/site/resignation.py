@@ -17,12 +17,16 @@ from vsync.protocols.site_views import majority
 from vsync.types import Address, SiteView
 
 SECONDS_MAX: Final = 2
-"""How long a node waits for that view, beyond the leases that it has granted."""
+"""How long a stopping node waits for the others to install a view without it. The length of a lease is added."""
 FIRST_POLL_SECONDS, POLL_SECONDS_MAX = 0.002, 0.05
 
 
 async def until_released(who: Address, system: str, view: SiteView, peers: Peers, lease_seconds: float) -> None:
-    """Wait until no running voter of the view counts on the site ``who``, or its vote is of no use to them."""
+    """Wait until the other voters have installed a view without ``who``, the site of this stopping node.
+
+    This returns early if they would have no majority even with this site's vote. It gives up after ``SECONDS_MAX`` plus
+    ``lease_seconds``.
+    """
     pause = FIRST_POLL_SECONDS
     peers.statuses.clear()
     with contextlib.suppress(TimeoutError):
@@ -47,5 +51,5 @@ def _counting_on(who: Address, system: str, view: SiteView, peers: Peers) -> lis
 
 
 def is_witness(site: Address, system: str, hello: Hello) -> bool:
-    """Whether a node announces that this site has ended, and that it has its votes."""
+    """Return whether ``hello`` announces that ``site`` has ended, and that its node can still vote on its behalf."""
     return hello.remembered is not None and hello.remembered.system == system and site in hello.remembered.sites

@@ -42,9 +42,10 @@ class Dialler(Protocol):
 
 
 class Upload:
-    """The donor's end of one stream. ``demand`` tells the process how many pieces it may send, and when to stop.
+    """The donor's end of a stream that carries a group's state to one joiner.
 
-    A process that cannot stream passes its whole state to ``give_whole``, and gets no demands.
+    The callback ``demand`` informs the donor process of how many pieces it may send, and when to stop. A process that
+    cannot stream passes its whole state to ``give_whole`` instead.
     """
 
     def __init__(self, group: str, view: int, joiner: Address, demand: Callable[[Demand], None]) -> None:
@@ -59,7 +60,10 @@ class Upload:
         self._whole: memoryview | None = None
 
     def attach(self, connection: Connection, fetch: Fetch) -> None:
-        """Serve the joiner's connection. Raise ``RemoteProtocolError`` for a second one."""
+        """Begin to send the state over the joiner's connection.
+
+        Raises ``RemoteProtocolError`` if that has happened before.
+        """
         if self._connection or self.is_over:
             raise RemoteProtocolError(f"the state for {fetch.joiner} has been fetched already")
         self._connection, self._wants_chunks = connection, fetch.chunks
@@ -68,7 +72,11 @@ class Upload:
         self._allow(WINDOW)
 
     def give(self, piece: Piece | None) -> None:
-        """Send the next piece. None ends the stream, and so does a piece that is too large, or has no credit."""
+        """Send the next piece of the state to the joiner.
+
+        The stream is closed instead if ``piece`` is None, is too large, or exceeds the number that the joiner has
+        allowed.
+        """
         if not (piece and self._connection) or self._sent >= self._allowed or _size_of(piece) > PIECE_BYTES_MAX:
             self.close()
             return
@@ -77,7 +85,7 @@ class Upload:
         self._connection.send(StatePiece(piece))
 
     def give_whole(self, data: bytes) -> None:
-        """Send a whole state, as the joiner's credit allows."""
+        """Take a complete state, and send it in pieces as fast as the joiner allows."""
         self._whole, self.is_given, self.needs_process = memoryview(data), True, False
         self._send_whole()
 
@@ -113,7 +121,10 @@ class Upload:
 
 
 class Uploads:
-    """The streams that one process sends. They are also registered in ``of_site``, where joiners look them up."""
+    """The streams on which one process sends states to joiners.
+
+    Each stream is also registered in ``of_site``, the site's table in which joiners' requests are looked up.
+    """
 
     def __init__(self, donor: Address, of_site: dict[Key, Upload], demand: Callable[[Demand], None]) -> None:
         self._donor = donor
@@ -143,7 +154,7 @@ class Uploads:
                 upload.give_whole(call.data)
 
     def withdraw(self, group: str) -> None:
-        """Close the streams of a group that still depend on the process."""
+        """Close the process's streams for ``group``, except those for which the node already has the whole state."""
         for (name, _, _), upload in list(self._uploads.items()):
             if name == group and upload.needs_process:
                 upload.close()
@@ -155,7 +166,10 @@ class Uploads:
                 upload.close()
 
     def report_departed(self, save: Save) -> None:
-        """Tell the process again about the streams that had closed before it was asked to save."""
+        """Notify the process of the joiners in ``save`` whose streams have closed already.
+
+        The first notification came before the process was asked to save its state, so it is repeated.
+        """
         for joiner in save.joiners:
             if (save.group, save.view, joiner) not in self._uploads:
                 self._demand(Demand(save.group, save.view, joiner, pieces=0))
@@ -168,7 +182,10 @@ class Uploads:
 
 
 class Download:
-    """The joiner's end of one stream. ``take`` gets each piece, or None if the stream fails."""
+    """The joiner's end of a stream that carries a group's state.
+
+    The callback ``take`` is called with each piece, or with None if the stream fails.
+    """
 
     def __init__(self, fetch: Fetch, dialler: Dialler, take: Callable[[Piece | None], None]) -> None:
         self._fetch = fetch
@@ -179,7 +196,7 @@ class Download:
         self._pieces = 0
 
     async def run(self) -> None:
-        """Fetch the state, as long as the site of its donor is in the view."""
+        """Connect to the donor's node and receive the state. This gives up if the donor's site is excluded."""
         site = self._fetch.donor.at
         while self._connection is None and not self._is_over and self._dialler.is_in_view(site):
             try:
@@ -197,7 +214,7 @@ class Download:
             self._take(None)
 
     def loaded(self, pieces: int) -> None:
-        """Grant credit, now that the joiner has loaded this many pieces."""
+        """Allow the donor to send more, now that the joiner has loaded ``pieces`` pieces in total."""
         if self._connection:
             self._connection.send(Credit(max(0, min(pieces, self._pieces)) + WINDOW))
 
@@ -222,7 +239,7 @@ class Pipe(Connection):
 
     @classmethod
     def between(cls, here: Callable[[Connection, Frame], None], there: Callable[[Connection, Frame], None]) -> Pipe:
-        """Connect two frame handlers, and return the end of the first."""
+        """Create an in-memory connection between two frame handlers, and return the end that belongs to ``here``."""
         one, other = cls(here), cls(there)
         one.other, other.other = other, one
         return one

@@ -30,7 +30,9 @@ class _Check(NamedTuple):
 
 
 class ViewChecks:
-    """The checks that one site makes, and its answers to those of the others."""
+    """Asks the voters whether this site's view is still the latest one, and answers the same question for other
+    sites.
+    """
 
     def __init__(self, driver: Driver, system: str, peers: Peers) -> None:
         self._driver = driver
@@ -38,19 +40,26 @@ class ViewChecks:
         self._system = system
         self._peers = peers
         self._numbers = count(1)
-        self._waiting: list[asyncio.Future[bool]] = []  # for the next check
-        self._checks: dict[int, _Check] = {}  # those in flight
+        self._waiting: list[asyncio.Future[bool]] = []  # the callers that wait for the next check to begin
+        self._checks: dict[int, _Check] = {}  # the checks in flight, by number
         self._loop = asyncio.get_running_loop()
 
     def check(self) -> asyncio.Future[bool]:
-        """Return whether a quorum confirms the view after this call. Calls of one loop iteration share a check."""
+        """Ask the voters whether this site's view is still the latest, and return a future for the result.
+
+        True means that a quorum has confirmed the view after this call. False only means that it is unconfirmed. Calls
+        in one iteration of the event loop share a round trip.
+        """
         if not self._waiting:
             self._loop.call_soon(self._begin)
         self._waiting.append(self._loop.create_future())
         return self._waiting[-1]
 
     def received(self, frame: ViewCheck) -> None:
-        """Answer the check of another site, or count its answer.  Spec: ViewChecks!Confirm."""
+        """Handle a ``ViewCheck`` frame, which is another site's question, or an answer to this site's question.
+
+        Spec: ViewChecks!Confirm.
+        """
         if frame.system != self._system:
             return
         if frame.by is None:
@@ -60,7 +69,10 @@ class ViewChecks:
             self._confirmed(frame.number, frame.by)
 
     def _may_confirm(self, number: int) -> bool:
-        """Spec: ViewChecks!MayConfirm."""
+        """Return whether this site is in view ``number``, and has accepted no proposal for a later view.
+
+        Spec: ViewChecks!MayConfirm.
+        """
         site = self._driver.site
         view = None if self._driver.ended else site.agreed_view()
         return view is not None and view.id == number and site.accepted_proposal() is None
@@ -86,7 +98,11 @@ class ViewChecks:
         return site == self._who or self._peers.hello_of(site, self._system) is not None
 
     def _confirmed(self, number: int, by: Address) -> None:
-        """Spec: ViewChecks!IsConfirmed."""
+        """Count the confirmation of site ``by`` for check ``number``, and complete the check once a quorum has
+        confirmed.
+
+        Spec: ViewChecks!IsConfirmed.
+        """
         if check := self._checks.get(number):
             check.confirmed.add(by)
             if len(check.confirmed) >= check.quorum:

@@ -26,10 +26,10 @@ from vsync.wire.codec import decode
 
 
 class Witnesses:
-    """The witnesses in the stored state of a machine.
+    """Votes on behalf of this node's ended sites, using their stored votes, so that the others can decide a view.
 
-    ``recorder_for`` opens the recorder of a system and a site, if any. ``store`` takes the votes of an
-    incarnation, and returns whether they are on disk.
+    ``recorder_for(system, site)`` opens a recorder for the steps, or returns None. ``store(incarnation, votes)`` writes
+    changed votes, and returns whether they are on disk.
     """
 
     def __init__(
@@ -46,7 +46,10 @@ class Witnesses:
         self._recorder: SiteRecorder | None = None
 
     def summoned(self, summons: Summons) -> None:
-        """Let one of the ended sites answer."""
+        """Answer a coordinator's request on behalf of one of this node's ended sites.
+
+        The request is ignored if the node lacks that site's votes, or if a lease that it has granted forbids the vote.
+        """
 
         def record(step: ActionTaken) -> None:
             self._recorder = self._recorder or self._recorder_for(summons.system, summons.witness)
@@ -67,7 +70,10 @@ class Witnesses:
             self._recorder = None
 
     def _may_testify(self, summons: Summons) -> bool:
-        """Whether the leases that an earlier site of this node may have granted allow this vote."""
+        """Return whether the request can be answered without breaking a lease that this node may have granted earlier.
+
+        A proposal that excludes another node's site has to wait until any such lease has expired.
+        """
         if not isinstance(message := decode(summons.data), ViewProposal):
             return True
         peers, roster = self._peers, self._peers.roster

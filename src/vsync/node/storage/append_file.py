@@ -1,7 +1,7 @@
 """An append-only file for traces, recordings and journals.
 
 If a write fails, the error is logged and recording stops. The file then ends one byte after its last whole entry, so
-that no reader takes it for complete. A file that is closed in order gets an end mark, and a full part gets a mark that
+that no reader takes it for complete. A file that is closed in order gets an end marker. A full part gets a marker that
 another one follows (``vsync.traces.ends``).
 
 Each start gets a number of its own, and with rotation its file continues in parts: ``n1.jsonl``, ``n1.part2.jsonl``,
@@ -23,20 +23,23 @@ COMPRESSED: Final = (".gz", ".zst", ".bz2", ".xz")
 
 
 class Rotation(NamedTuple):
-    """A file continues in a new part after ``bytes_max``, and the newest ``files_max`` are kept. 0 means no limit."""
+    """The limits for rotating a file. 0 means no limit.
+
+    Writing continues in a new file after ``bytes_max`` bytes, and only the newest ``files_max`` files are retained.
+    """
 
     bytes_max: int = 0
     files_max: int = 0
 
 
 def part_path(first: Path, part: int) -> Path:
-    """Return the path of a further part of the file that begins at ``first``."""
+    """Return the path of part number ``part`` of a rotated file, whose first part is ``first``."""
     suffix = "" if first.suffix[1:].isdecimal() else first.suffix
     return first.with_name(f"{first.name.removesuffix(suffix)}.part{part}{suffix}")
 
 
 def as_part(name: str) -> tuple[str, int]:
-    """Undo ``part_path``: return the name of the first part, and the number of this one."""
+    """Parse the file name of a part of a rotated file, and return the name of the first part and this part's number."""
     match = re.fullmatch(r"(.*)\.part([1-9]\d*)(\.[^.]*|)", name)
     return (match[1] + match[3], int(match[2])) if match else (name, 1)
 
@@ -47,7 +50,10 @@ def uncompressed(path: Path) -> Path:
 
 
 def _series_of(path: Path, *, with_compressed: bool = False) -> dict[Path, tuple[int, int]]:
-    """Return the files that were recorded under this name, each with the numbers of its start and its part."""
+    """Find the files that were written for the configured ``path``, across restarts and rotation.
+
+    The result maps each file to two numbers: which start of the program wrote it, and which part of the rotation it is.
+    """
     start = re.compile(rf"{re.escape(path.stem)}(?:\.([1-9]\d*))?{re.escape(path.suffix)}")
     series = {}
     for each in path.parent.iterdir():
@@ -59,7 +65,11 @@ def _series_of(path: Path, *, with_compressed: bool = False) -> dict[Path, tuple
 
 
 class AppendFile:
-    """A new file at or next to ``path``. ``what`` names it in the log; only its owner may read a ``private`` one."""
+    """An append-only file with optional rotation. Add entries to ``unwritten``, and then call ``write``.
+
+    The file is created at ``path``, or under a numbered name if that exists. ``what`` describes the file in error
+    messages. A ``private`` file is readable only by its owner.
+    """
 
     def __init__(self, path: Path, what: str, log: Log, rotation: Rotation, *, private: bool = False) -> None:
         self.unwritten: list[bytes] = []
@@ -74,30 +84,36 @@ class AppendFile:
         self._is_full = False
 
     def continuation(self) -> bytes:
-        """Return what a further part begins with."""
+        """Return the bytes with which the next file begins after a rotation.
+
+        A subclass that rotates must override this.
+        """
         raise NotImplementedError
 
     def last_entry(self, *, is_continued: bool) -> bytes:
-        """Return the mark with which the file or a part ends, if its format has one."""
+        """Return the end marker to write when a file is closed. By default there is none.
+
+        ``is_continued`` says that the file is closed for rotation, and that another one follows.
+        """
         return b""
 
     def earlier_files(self) -> list[Path]:
-        """Return the uncompressed files that were recorded under the same name, as far as the folder can be read."""
+        """Return the uncompressed files that were written for the same path, or none if the folder cannot be read."""
         try:
             return [*_series_of(self._path)]
         except OSError:
             return []
 
     def write(self) -> None:
-        """Pass the ``unwritten`` data to the operating system. It goes into one part."""
+        """Flush the entries in ``unwritten`` to the operating system. They all go into one file, even with rotation."""
         if not (entries := self.unwritten):
             return
         self.unwritten = []
         if self._has_ended:
             return
         try:
-            # A full part is closed only now that there is more to write. If its mark were written at once, a node that
-            # is killed while it is idle would seem to have lost a part.
+            # A full part is closed only now that there is more to write. If its end marker were written at once, a node
+            # that is killed while it is idle would seem to have lost a part.
             if self._file and self._is_full:
                 _append(self._file, [self.last_entry(is_continued=True)])
                 self._file.close()
@@ -114,9 +130,9 @@ class AppendFile:
             self._give_up(error)
 
     def close(self) -> None:
-        """Write the remaining data and the end mark, and close the file."""
+        """Write the remaining data and the end marker, and close the file."""
         self.write()
-        if self._file and not self._has_ended:  # after a failed write, the mark would claim that nothing is missing
+        if self._file and not self._has_ended:  # after a failed write, the marker would claim that nothing is missing
             try:
                 _append(self._file, [self.last_entry(is_continued=False)])
             except OSError as error:
@@ -164,7 +180,11 @@ class AppendFile:
 
 
 def _append(file: BinaryIO, entries: list[bytes]) -> int:
-    """Write all the entries, and return their size. If that fails, keep the whole ones, and mark the end."""
+    """Write ``entries`` to ``file``, and return the number of bytes written.
+
+    If the write fails, the file is cut off one byte after its last whole entry, so that readers see that it is
+    incomplete. The error is then raised again.
+    """
     data, done = b"".join(entries), 0
     try:
         while done < len(data):
@@ -176,13 +196,18 @@ def _append(file: BinaryIO, entries: list[bytes]) -> int:
             try:
                 file.truncate(end + 1)  # the next entry's first byte, or a hole, which needs no space
             except OSError:
-                file.truncate(max(end - len(b"}\n"), 0))  # a limit on its size: the last entry is the only way to tell
+                # The file's size is limited. Cutting into the last entry is then the only way to show that the file is
+                # incomplete.
+                file.truncate(max(end - len(b"}\n"), 0))
         raise
     return done
 
 
 def _lock(file: BinaryIO, *, alone: bool) -> bool:
-    """Lock a file until it is closed, if the system has locks. Return False if another lock is in the way."""
+    """Try to lock a file until it is closed, exclusively if ``alone``. Return False if another lock conflicts.
+
+    On a system without file locks, this does nothing and returns True.
+    """
     try:
         import fcntl
 

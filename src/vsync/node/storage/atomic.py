@@ -23,10 +23,13 @@ from vsync.node.storage.file_locks import InUseError, directory_lock
 
 @contextlib.contextmanager
 def replacing(path: Path) -> Iterator[Path]:
-    """Yield a path at which the block makes a file or a directory, and syncs the files. Then rename it to ``path``.
+    """Create or replace the file or directory ``path`` atomically.
 
-    The work is done in a hidden directory beside ``path``. One that a killed process has left is removed. A symbolic
-    link is followed. Raises ``StorageError`` for an ``OSError``, also for one of the block.
+    This yields a temporary path. The ``with`` body creates and syncs the content there, which is then renamed to
+    ``path``.
+
+    The temporary path is in a hidden directory beside ``path``. Such directories of killed processes are removed. A
+    symbolic link is followed. Any ``OSError``, including one from the body, becomes a ``StorageError``.
     """
     with _failures(path):
         path = Path(os.path.realpath(path))
@@ -40,9 +43,10 @@ def replacing(path: Path) -> Iterator[Path]:
 
 @contextlib.contextmanager
 def new_directory(path: Path) -> Iterator[Path]:
-    """Yield an empty directory in which the block makes files, and syncs them. Then they are the content of ``path``.
+    """Fill the directory ``path`` atomically. It must be absent or empty.
 
-    That must be absent or empty. Raises ``StorageError`` for an ``OSError``, also for one of the block.
+    This yields a temporary directory. The ``with`` body creates and syncs files there, which are then moved to
+    ``path``. Any ``OSError``, including one from the body, becomes a ``StorageError``.
     """
     with _failures(path):
         if not (real := Path(os.path.realpath(path))).exists():
@@ -58,7 +62,7 @@ def new_directory(path: Path) -> Iterator[Path]:
 
 @contextlib.contextmanager
 def _parents_of(path: Path) -> Iterator[None]:
-    """Make the missing directories above a path, and remove them again if the block leaves them empty."""
+    """Create the missing parent directories of ``path``, and remove them on exit if they are still empty."""
     missing = [each for each in path.parents if not each.exists()]
     try:
         with contextlib.suppress(FileExistsError):  # if that is a file, the next step says so
@@ -96,9 +100,12 @@ def _filling(directory: Path) -> Iterator[Path]:
 
 
 def _check_empty(directory: Path, *, was_killed: bool) -> None:
-    """Hidden entries, such as ``.snapshot``, do not count, unless they are of a service whose name begins with a dot.
+    """Raise ``StorageError`` unless ``directory`` is empty enough to restore into.
 
-    Files beside the marker are not deleted unasked: an older release ignores the marker, and may have used them.
+    Hidden entries such as ``.snapshot`` are ignored, except the files of a service whose name begins with a dot.
+
+    ``was_killed`` says that an earlier restore was killed here, and changes only the message. The files of that restore
+    are not deleted automatically, because an older release may have used them since.
     """
     names = sorted(each.name for each in directory.iterdir() if each.name not in OF_THE_VOLUME)
     if not (names := [name for name in names if not name.startswith(".") or ".sqlite" in name]):

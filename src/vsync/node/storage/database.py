@@ -1,7 +1,7 @@
 """Stable storage: a SQLite file that one process owns, that records its format, and that survives a power loss.
 
 The disk is not trusted. A file opens with all that was committed, or raises ``DamagedError`` (see ``integrity``), or
-says that it ``may_be_short``, because the record by which it could tell is gone (see ``progress``).
+sets ``may_be_short``, because the record that would reveal lost commits is gone (see ``progress``).
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ class StorageError(InputError):
 
 
 class DamagedError(StorageError):
-    """A file has lost a part of what was committed to it, or cannot be trusted to have all."""
+    """A file has lost some of the data that was committed to it, or may have."""
 
 
 class DiskFullError(StorageError):
@@ -56,10 +56,13 @@ class DiskFullError(StorageError):
 
 
 class Database:
-    """A file with this format and version. A new one gets the given tables. One of an ``older`` version opens, too.
+    """An open SQLite file that only this process uses, and whose commits survive a power loss.
 
-    ``appended`` names the table for ``append``. Raises ``DamagedError`` if the file is damaged, and another
-    ``StorageError`` if it is in use, cannot be accessed, has another format, or is of an unfinished restore.
+    ``format`` and ``version`` identify the content. A new file is created with the statements ``tables``. Existing
+    files with a version in ``older`` are accepted too. ``appended`` names the table that ``append`` extends.
+
+    Raises ``DamagedError`` if the file is damaged. Raises another ``StorageError`` if the file is in use, is
+    inaccessible, has another format, or belongs to an unfinished restore.
     """
 
     def __init__(
@@ -100,7 +103,10 @@ class Database:
 
     @contextlib.contextmanager
     def transaction(self) -> Iterator[sqlite3.Connection]:
-        """Commit the block's changes durably and atomically, or raise ``StorageError``."""
+        """Yield the connection, and commit the changes of the ``with`` body durably and atomically.
+
+        Raises ``StorageError`` if that fails.
+        """
         with self.statement() as sql, sql, _on_simulated_disk(self.path, sql):
             sql.execute("BEGIN IMMEDIATE")
             before = sql.total_changes
@@ -110,14 +116,22 @@ class Database:
 
     @contextlib.contextmanager
     def statement(self) -> Iterator[sqlite3.Connection]:
-        """Like ``transaction``, for statements that change no row, such as ``VACUUM``. Each is committed by itself."""
+        """Yield the connection for statements that change no row, such as ``VACUUM``.
+
+        Unlike in ``transaction``, each statement is committed by itself. Raises ``StorageError`` if one fails.
+        """
         self._check_owner()
         with _failures(self.path):
             yield self._connection
             self._record(progress_of(self._connection, self._schema.appended))
 
     def append(self, statement: str, values: Sequence[object], last_row: int) -> None:
-        """Commit one statement that extends the table ``appended`` to this row. It is faster than a ``transaction``."""
+        """Execute and commit one SQL statement that adds rows to the table ``appended``.
+
+        This is faster than ``transaction``.
+
+        ``last_row`` is the rowid of the table's last row afterwards.
+        """
         self._check_owner()
         with _failures(self.path):
             if disk := simulated_disk():
@@ -126,9 +140,11 @@ class Database:
             self._record(Progress(*self._progress[:3], last_row))
 
     def measure_disk(self) -> DiskSpace:
-        """Return the size of its disk, and what is free once the write-ahead log has been merged into the file.
+        """Return the size of the file's disk, and the space that will be free once SQLite has merged its write-ahead
+        log.
 
-        The limit of that log is renewed, too. One that was set before the disk or a quota shrank could fill the disk.
+        This also recomputes the size limit of the write-ahead log. A limit that was set before the disk or a quota
+        shrank could fill the disk.
         """
         with self.statement() as sql:
             size, free = disk_space(self.path)
@@ -138,7 +154,11 @@ class Database:
             return DiskSpace(size, free - unmerged_bytes)
 
     def take_as_complete(self) -> None:
-        """Begin a new record of the progress, if the file ``may_be_short``. Until then, it stays so when reopened."""
+        """Accept the file's content as complete, and clear ``may_be_short``.
+
+        That flag is set if the companion file that counts the commits is missing or damaged. It stays set, even after
+        reopening, until this method rewrites the companion file.
+        """
         if self.may_be_short:
             with _failures(self.path):
                 record_progress(self._progress_file, self._progress)
@@ -154,7 +174,11 @@ class Database:
                 self._opened.close()
 
     def _prepare(self, sql: sqlite3.Connection) -> bool:
-        """Make the tables that a new file lacks, or one of an older release. Return False for either."""
+        """Configure the connection, and create any missing tables.
+
+        Returns whether the table ``progress`` existed already. It does not in a new file, or in a file of an older
+        release.
+        """
         sync = "OFF" if _is_simulated() else "FULL"
         for pragma in PRAGMAS:
             sql.execute(f"PRAGMA {pragma}".format(sync=sync))
@@ -207,7 +231,10 @@ def set_aside(path: Path) -> Path:
 
 
 def was_set_aside(path: Path) -> bool:
-    """Whether a database of this name has been set aside, and is still kept. Raises ``StorageError``."""
+    """Return whether a damaged predecessor of this database, ``NAME.damaged``, still lies beside it.
+
+    Raises ``StorageError`` if the directory cannot be read.
+    """
     first = _aside(path, 1)
     with _failures(path):
         return first.parent.is_dir() and any(each.name.startswith(first.name) for each in first.parent.iterdir())
@@ -222,7 +249,7 @@ def check_restore_finished(directory: Path) -> None:
 
 
 def make_directories(directory: Path) -> None:
-    """Make a directory and those above it, as far as they are missing, so that they survive a power failure."""
+    """Create a directory and any missing parents, and sync them so that they survive a power failure."""
     missing = [each for each in (directory, *directory.parents) if not each.exists()]
     directory.mkdir(parents=True, exist_ok=True)
     for each in missing:
@@ -330,7 +357,10 @@ def _create(path: Path) -> None:
 
 
 def _make_private(path: Path) -> None:
-    """Protect the files of an older release, which all users could read. Another mode is the operator's choice."""
+    """Restrict the database's files to their owner if all users can read them, as an older release allowed.
+
+    Any other mode is the operator's choice, and is left alone.
+    """
     for file in (path, Path(f"{path}-wal")):
         with contextlib.suppress(OSError):
             if (mode := file.stat().st_mode) & stat.S_IROTH and stat.S_ISREG(mode):

@@ -12,29 +12,31 @@ from typing import Any, NamedTuple, Protocol
 
 
 class DiskSpace(NamedTuple):
-    """The bytes of a disk, and how many of them this process may still write."""
+    """The total size of a disk, and the free space that this process may use, in bytes."""
 
     size: int
     free: int
 
 
 class SimulatedDisk(Protocol):
-    """What the files of a node need from ``vsync.testing.virtual_disk``."""
+    """The interface through which storage code uses a simulated disk (``vsync.testing.virtual_disk``)."""
 
     def space(self) -> DiskSpace:
-        """Return its size and its free space."""
+        """Return the disk's size and its free space."""
 
     def close_files_of_dead(self) -> None:
-        """Close the files that killed processes still have open, since the running one is about to open a file."""
+        """Close the files that killed simulated processes have left open. Call this before opening a file."""
 
     def opened(self, close: Callable[[], object]) -> None:
-        """Note that the running process has a file open."""
+        """Register a file that the running process has opened. ``close`` closes it if the process is killed."""
 
     def check_room(self, database: Path, size: int) -> None:
-        """Raise SQLite's error for a full disk, unless a database can commit so many more bytes."""
+        """Raise SQLite's error for a full disk, unless ``size`` more bytes fit into ``database``."""
 
     def committing(self, database: Path, sql: sqlite3.Connection) -> AbstractContextManager[None]:
-        """Enclose the statements of a transaction. The block raises that error at its end if they do not fit."""
+        """Return a context manager for a transaction, which raises SQLite's "disk full" on exit if the changes do not
+        fit.
+        """
 
 
 def disk_space(path: Path) -> DiskSpace:

@@ -36,7 +36,11 @@ SQLITE_LOCK_BYTES: Final = 512
 """The bytes that SQLite locks: the "lock-byte page" of its file format."""
 UNSUPPORTED: Final = (errno.ENOLCK, errno.ENOSYS, errno.ENOTSUP, errno.EOPNOTSUPP, errno.EINVAL, errno.EBADF)
 _WRITERS: Final[dict[tuple[int, Path, int], object]] = {}
-"""Without ``flock``, only this keeps a process from examining a file that it has open, and so losing SQLite's locks."""
+"""The databases whose write lock this process holds.
+
+Without ``flock``, only this table keeps the process from opening such a file again. Closing the second descriptor would
+release SQLite's locks.
+"""
 
 
 class InUseError(OSError):
@@ -51,7 +55,10 @@ class InUseError(OSError):
 
 @contextlib.contextmanager
 def write_lock(database: Path) -> Iterator[None]:
-    """Be the only user of an existing SQLite file during the block. Raise ``InUseError`` or another ``OSError``."""
+    """Hold an exclusive lock on an existing SQLite file during the ``with`` body.
+
+    Raises ``InUseError`` if the file is locked already, or another ``OSError``.
+    """
     path = companion(database, LOCK_SUFFIX)
     if HAS_FLOCK:
         create_like(path, database)
@@ -79,7 +86,11 @@ def read_lock(database: Path) -> Iterator[IO[bytes]]:
 
 @contextlib.contextmanager
 def sqlite_read_lock(database: Path) -> Iterator[IO[bytes]]:
-    """Like ``read_lock``, for the holder of the ``write_lock``: this keeps older releases out."""
+    """Yield a SQLite file, open for reading, while holding SQLite's own read lock on it.
+
+    This keeps out writers of older releases, which do not know vsync's lock file. A caller that holds the
+    ``write_lock`` uses this instead of ``read_lock``.
+    """
     with database.open("rb", buffering=0) as file:
         with _conflicts():
             if sys.platform == "win32":
@@ -94,7 +105,10 @@ def sqlite_read_lock(database: Path) -> Iterator[IO[bytes]]:
 
 
 def directory_lock(directory: Path) -> contextlib.AbstractContextManager[None]:
-    """Exclude other holders of this lock, without making a file. Raise ``InUseError`` or another ``OSError``."""
+    """Return a context manager that locks a directory exclusively, without creating a file in it.
+
+    Entering it raises ``InUseError`` if the directory is locked already, or another ``OSError``.
+    """
     return _flock(directory, os.O_RDONLY, shared=False)
 
 
@@ -109,7 +123,10 @@ def private(path: str, flags: int) -> int:
 
 
 def create_like(path: Path, database: Path) -> None:
-    """Create a file unless it exists. Whoever may use the database may use it, also after a run as root."""
+    """Create the empty file ``path`` unless it exists, with the mode and the owner of ``database``.
+
+    Whoever may use the database can thus use the new file, even if root has created it.
+    """
     status = database.stat()
     with contextlib.suppress(FileExistsError), open(path, "xb", opener=private) as new, contextlib.suppress(OSError):
         if hasattr(os, "fchown"):

@@ -31,7 +31,9 @@ STEP_BYTES_MAX: Final = 1 << 20
 
 
 def reserve_of(disk_bytes: int) -> int:
-    """Return what is kept free on a disk of this size."""
+    """Return how many bytes are reserved on a disk of this size for deletions, updates in flight and the node's
+    votes.
+    """
     return min(disk_bytes // 4, RESERVE_BYTES_MAX)
 
 
@@ -41,45 +43,62 @@ def wal_limit_of(disk_bytes: int) -> int:
 
 
 class Budget(Struct, frozen=True):
-    """A disk, and the claims of the logs in one of its directories, in bytes. A ``size`` of 0 is unknown."""
+    """The space on a disk, and how much of it the logs in one directory need, in bytes.
+
+    ``claimed`` is the total size that the logs will reach during their next checkpoints. A ``size`` of 0 means unknown.
+    """
 
     size: int = 0
     free: int = 0
     claimed: int = 0
-    unused: int = 0  # the part of the claims that the files do not have yet
+    unused: int = 0  # the part of `claimed` that the files have yet to grow into
 
     @property
     def headroom(self) -> int:
-        """By how much the claims may grow. Data counts twice towards that. It is negative if the disk is too full."""
+        """The free space that remains after the reserve, and after what the logs need for their next checkpoints.
+
+        Each byte of new data uses about two bytes of this. The value is negative if the disk is too full.
+        """
         return self.free - self.unused - reserve_of(self.size)
 
     @property
     def step(self) -> int:
-        """A change of a log that is too small to matter on this disk."""
+        """The number of bytes below which a change in a log's size is too small to matter on this disk."""
         return min(reserve_of(self.size) // 16 or STEP_BYTES_MAX, STEP_BYTES_MAX)
 
     def is_full(self, *, was_full: bool = False) -> bool:
-        """Whether growth has to be refused. That ends only with some room to spare, or each update would toggle it."""
+        """Return whether the disk is so full that the logs must not grow.
+
+        If the disk ``was_full``, it needs some room to spare before this turns false. Otherwise each update could flip
+        the result.
+        """
         margin = reserve_of(self.size) // 8 if was_full else 0
         return self.size > 0 and self.headroom < margin
 
     def is_crowded(self, largest_size: int) -> bool:
-        """Whether something other than the logs has taken most of the disk, or nearly all of its reserve.
+        """Return whether files other than the logs have taken most of the disk, or nearly all of its reserve is gone.
 
-        That is measured against the largest size that the disk has had: a ZFS dataset shrinks as others fill its pool.
+        ``largest_size`` is the largest size that the disk has had. It is needed because a ZFS dataset shrinks as others
+        fill its pool.
         """
         log_bytes = max(self.claimed - self.unused, 0)
         return largest_size - self.free - log_bytes > largest_size // 2 or self.free < reserve_of(self.size) // 4
 
     def is_low(self) -> bool:
-        """Whether an operator should make room: the logs have taken three quarters of theirs, or little is left."""
+        """Return whether to warn the operator that space is running out.
+
+        This is the case when the logs have used three quarters of the room available to them, or little room is left.
+        """
         return self.size > 0 and self.headroom < self._ample_headroom
 
     def has_far_more_room(self, other_headroom: int) -> bool:
-        """Whether this disk takes updates, and is far better off than a full one with the same logs.
+        """Return whether this disk has far more room than another member's full disk, so that the other member may
+        leave.
 
-        It may be low itself. But disks that the logs fill at nearly the same time must not count: their members would
-        leave one after another, each to gain a little room, where the alarm is right.
+        ``other_headroom`` is the ``headroom`` of the full disk. This disk may be low on space, but must not be full.
+
+        Disks that fill at nearly the same time must not count. Their members would leave one after another, each to
+        gain a little room, when the service should raise its space alarm instead.
         """
         if self.is_full(was_full=True):
             return False
@@ -90,26 +109,35 @@ class Budget(Struct, frozen=True):
         return max(self.claimed // 3, reserve_of(self.size))
 
     def is_tight(self) -> bool:
-        """Whether the logs should give their free pages back, because a backup or another log may need them."""
+        """Return whether the logs should release their free pages, because a backup or another log may need the
+        space.
+        """
         return self.size > 0 and self.headroom < self.claimed + reserve_of(self.size)
 
 
 def has_room_to_stage(disk_bytes: int, free: int, staged: int) -> bool:
-    """Whether a copy of the data may grow further, now that it has ``staged`` bytes.
+    """Return whether a copy of the data that is being written, such as a checkpoint, may continue to grow.
 
-    It leaves half of the reserve to the other writers, which fail on a full disk. A small copy leaves less, since a
-    small log on a nearly full disk can only stay small by its checkpoints.
+    ``staged`` is the copy's size so far. Half of the disk's reserve must stay free for other writers, which fail on a
+    full disk. A small copy may leave less, since a small log on a nearly full disk needs checkpoints to stay small.
     """
     return not disk_bytes or free >= min(reserve_of(disk_bytes) // 2, 2 * staged)
 
 
 def has_room_for_a_log(path: Path) -> bool:
-    """Whether the disk would have any headroom if this log were empty. Blocks, and raises ``OSError``."""
+    """Return whether the disk would have room for updates if the log at ``path`` were empty.
+
+    This blocks, and may raise ``OSError``.
+    """
     return not measure(path.parent, (path, 0)).is_full(was_full=True)
 
 
 def measure(directory: Path, own: tuple[Path, int] | None = None) -> Budget:
-    """Return the budget of a directory. ``own`` is the caller's log with its claim. Blocks, and raises ``OSError``."""
+    """Measure the free space at ``directory``, and how much of it the logs there need.
+
+    ``own`` has the path of the caller's log and the size that it needs, which overrides the size published on disk.
+    This blocks, and may raise ``OSError``.
+    """
     claims = _claims_in(directory)
     if own:
         claims[own[0]] = own[1]
@@ -125,7 +153,11 @@ def measure(directory: Path, own: tuple[Path, int] | None = None) -> Budget:
 
 
 def publish_claim(log: Path, claim: int, *, create: bool) -> None:
-    """Write the claim of a log, in place, so that this needs no free space. A failure is ignored."""
+    """Write the size that a log needs for its next checkpoint to the file ``LOG-claim``, for other processes to read.
+
+    The file is overwritten in place, which needs no free space. A missing file is created only if ``create`` is true.
+    Failures are ignored.
+    """
     with contextlib.suppress(OSError):
         descriptor = os.open(f"{log}{CLAIM_SUFFIX}", os.O_WRONLY | (os.O_CREAT if create else 0), 0o600)
         try:

@@ -25,7 +25,11 @@ WITHOUT_LOCKS: Final = "win32-none" if sys.platform == "win32" else "unix-none"
 
 
 class Schema(NamedTuple):
-    """The name of a format, its readable versions, the statements that make its tables, and which is appended to."""
+    """Describes what a database must contain.
+
+    ``format`` and ``versions`` are the format's name and its readable versions. ``tables`` has the statements that
+    create the tables, and ``appended`` names the table that ``Database.append`` extends.
+    """
 
     format: str
     versions: tuple[int, ...]
@@ -34,7 +38,7 @@ class Schema(NamedTuple):
 
 
 class OtherFormatError(Exception):
-    """The file is not damaged, but has the format that is the argument."""
+    """The file is intact, but has a format that this release cannot read. The argument is the format that was found."""
 
 
 def has_remains(path: Path) -> bool:
@@ -49,7 +53,11 @@ def lacks_its_wal(path: Path) -> bool:
 
 
 def check_files(path: Path, schema: Schema) -> None:
-    """Raise ``sqlite3.DatabaseError`` itself for damage, ``OtherFormatError``, or the error that prevents the check."""
+    """Check a database and its companion files for damage, without changing them.
+
+    Damage raises exactly ``sqlite3.DatabaseError``, never a subclass. An unsupported format raises
+    ``OtherFormatError``. Any other error means that the check could not be made.
+    """
     with sqlite_read_lock(path) as file:
         header, size = file.read(20), os.fstat(file.fileno()).st_size
         if not has_remains(path) and (not size or companion(path, "-journal").exists()):
@@ -75,7 +83,11 @@ def check_files(path: Path, schema: Schema) -> None:
 
 
 def check_format(sql: sqlite3.Connection, schema: Schema) -> None:
-    """An unknown format is damage, unless it is stored twice, or is a later version that no flipped bit explains."""
+    """Check that the database has the format and one of the versions in ``schema``.
+
+    Raises ``OtherFormatError`` if another format seems genuine: it is stored twice, or is a later version that no
+    single flipped bit explains. Otherwise a mismatch is damage, and raises ``sqlite3.DatabaseError``.
+    """
     found = sql.execute("SELECT * FROM format").fetchone()
     if found in [(schema.format, each) for each in schema.versions]:
         return
@@ -94,7 +106,11 @@ def tables_of(sql: sqlite3.Connection) -> dict[str, str]:
 
 
 def _check_wal(path: Path) -> bool:
-    """Return whether it has commits. A killed process may not have synced the last, which is about to be relied on."""
+    """Check the database's write-ahead log for damage, and return whether the log has any commits.
+
+    The log is synced first, because a killed process may not have synced its last commit, which is about to be relied
+    on.
+    """
     with contextlib.suppress(FileNotFoundError), companion(path, "-wal").open("r+b") as wal:
         os.fsync(wal.fileno())
         return count_commits(wal) > 0

@@ -52,7 +52,10 @@ COPY_REMEDY: Final = (
 
 
 class PersistentState:
-    """Reads and writes the state of a machine, if its node has a data directory. Methods raise ``StorageError``."""
+    """Loads and saves the ``StoredState`` of a lifecycle machine in the node's data directory.
+
+    Without a data directory, nothing is saved. The methods raise ``StorageError`` if the disk fails.
+    """
 
     def __init__(self, machine: LifecycleMachine, latencies: Histogram | None = None) -> None:
         self._machine = machine
@@ -64,16 +67,16 @@ class PersistentState:
 
     @property
     def stored(self) -> StoredState:
-        """The state of the machine."""
+        """The lifecycle machine's current ``StoredState``, which may not have been written yet."""
         return self._machine.stored
 
     @property
     def recent_write_seconds(self) -> float:
-        """The ``last_write_seconds``; 0 if that write was long ago."""
+        """How long the last write took, or 0 if that write was more than ``RECENT_SECONDS`` ago."""
         return self.last_write_seconds if _now() - self._written_at < RECENT_SECONDS else 0
 
     def open(self) -> list[Effect]:
-        """Start the machine with what an earlier start has stored, and return its effects."""
+        """Load the state from disk, start the lifecycle machine with it, and return the machine's effects."""
         settings = self._machine.settings
         if not settings.directory:
             return self._machine.started(None)
@@ -103,7 +106,10 @@ class PersistentState:
             self._database.close()
 
     def write(self, *, as_probe: bool = False) -> None:
-        """Write the state if it has changed, or ``as_probe`` of the disk."""
+        """Write the state to disk if it has changed.
+
+        With ``as_probe``, write it in any case, to measure the disk's speed.
+        """
         if self._database and ((stored := self.stored) != self._written or as_probe):
             began = _now()
             _write(self._database, stored)
@@ -117,7 +123,11 @@ class PersistentState:
         self.write()
 
     def _load(self, path: Path, is_alone: bool) -> None:
-        """Votes that may be lost matter only to other nodes: those of the settings, and those that were added."""
+        """Open the database and read the stored state.
+
+        If the last votes may have been lost, this raises ``DamagedError``, unless the cluster has no other node that
+        could rely on them. ``is_alone`` says that the settings name no other node.
+        """
         self._database = database = _open(path)
         self._written = _read(database)
         lists = filter(None, (self._written.latest_list, *self._written.proposed))
@@ -131,7 +141,10 @@ class PersistentState:
 
 
 def mark_as_copy(directory: Path) -> str:
-    """Keep any node from starting on this directory, and return what to tell the operator."""
+    """Create a marker file that keeps any node from starting on this copied directory.
+
+    Return advice for the operator.
+    """
     marker = directory / COPY_MARKER
     try:
         marker.touch()
@@ -183,5 +196,8 @@ def _write(database: Database, stored: StoredState) -> None:
 
 
 def _with_checksum(data: bytes) -> bytes:
-    """The checksum is the last field, which an older release skips."""
+    """Return the encoded state with its last four bytes replaced by the CRC-32 of the rest.
+
+    The checksum is the last field, so that an older release skips it.
+    """
     return (rest := data[:-CHECKSUM_BYTES]) + zlib.crc32(rest).to_bytes(CHECKSUM_BYTES)

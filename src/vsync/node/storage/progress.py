@@ -1,4 +1,4 @@
-"""How far a database has come, and the file ``FILE-progress`` that repeats it, so that lost commits are noticed.
+"""Counts the commits of a database, and copies the count to the file ``FILE-progress``, so that lost commits show.
 
 A database that has lost the end of its write-ahead log is a valid, earlier database. Only a record outside it can tell.
 That record is written after each commit, and is synced only the first time. So it is a lower bound: exact after a kill
@@ -19,7 +19,10 @@ from vsync.node.storage.file_locks import companion
 
 PROGRESS_SUFFIX: Final = "-progress"
 TABLE: Final = "CREATE TABLE progress (identity, transactions, name, version)"
-"""One row. It repeats the row of the table ``format``, to tell a later format from a flipped bit."""
+"""Creates the table with one row that counts the transactions.
+
+The row also repeats the table ``format``, so that a later format can be distinguished from a flipped bit.
+"""
 FIRST_ROW: Final = "INSERT INTO progress SELECT CAST(hex(randomblob(8)) AS BLOB), 0, * FROM format"
 COUNT: Final = "UPDATE progress SET transactions = transactions + 1, (name, version) = (SELECT * FROM format)"
 HEADER: Final = b"vsync progress 1\n"
@@ -27,10 +30,12 @@ RECORD: Final = struct.Struct(">16sqqq")
 
 
 class Progress(NamedTuple):
-    """Each commit makes this tuple greater, and no commit of an older release makes it smaller.
+    """Counts how far a database has come. Each commit makes this tuple greater.
 
-    An append counts by the number of its ``last_row``, which saves it a statement and a page. An older release counts
-    no ``transactions``, but it removes rows only by replacing their table, which SQLite counts in ``schema_version``.
+    ``Database.append`` advances only ``last_row``, which saves a statement and a page.
+
+    A commit by an older release never makes the tuple smaller. Such a release does not count ``transactions``, but it
+    removes rows only by replacing their table, which SQLite counts in ``schema_version``.
     """
 
     identity: bytes
@@ -39,7 +44,7 @@ class Progress(NamedTuple):
     last_row: int
 
     def is_behind(self, other: Progress) -> bool:
-        """Whether this is an earlier state of the same database."""
+        """Return whether this is an earlier state of the same database as ``other``."""
         return self.identity == other.identity and self < other
 
 
@@ -54,7 +59,9 @@ def progress_of(sql: sqlite3.Connection, appended: str) -> Progress:
 
 
 def recorded_progress(database: Path) -> Progress | None:
-    """Return what the file beside a database says, if anything."""
+    """Return the count of commits in the file ``FILE-progress`` beside a database, or None if it is missing or
+    damaged.
+    """
     try:
         with companion(database, PROGRESS_SUFFIX).open("rb") as file:
             header, data, checksum = file.read(len(HEADER)), file.read(RECORD.size), file.read(4)
@@ -64,7 +71,10 @@ def recorded_progress(database: Path) -> Progress | None:
 
 
 def record_progress(file: IO[bytes], progress: Progress) -> None:
-    """Overwrite the unbuffered file. The commits that it counts must be synced."""
+    """Overwrite ``FILE-progress``, which ``file`` has open without buffering, with a new count of commits.
+
+    The counted commits must have been synced already.
+    """
     data = RECORD.pack(*progress)
     data = HEADER + data + zlib.crc32(data).to_bytes(4)
     if hasattr(os, "pwrite"):

@@ -20,10 +20,12 @@ PIECE_BYTES: Final = 1 << 20
 
 @contextlib.contextmanager
 def scratch_copy(database: Path, scratch: Path) -> Iterator[Path]:
-    """Yield a copy of the same name, in a temporary directory inside ``scratch``. Nobody writes the original meanwhile.
+    """Yield the path of a temporary copy of a database, made inside ``scratch``.
 
-    Raises ``StorageError`` if the original is in use or cannot be read, and ``OSError`` if the copy cannot be written.
-    A ``StorageError`` of the block is made to name the original.
+    The original stays locked meanwhile.
+
+    Raises ``StorageError`` if the original is in use or unreadable, and ``OSError`` if the copy cannot be written. If
+    the ``with`` body raises ``StorageError``, its message is changed to name the original instead of the copy.
     """
     with contextlib.ExitStack() as held:
         with reading(database):
@@ -43,7 +45,7 @@ def scratch_copy(database: Path, scratch: Path) -> Iterator[Path]:
 
 @contextlib.contextmanager
 def reading(path: Path) -> Iterator[None]:
-    """Turn an ``OSError`` of the block into a ``StorageError`` about reading this path."""
+    """Turn an ``OSError`` in the ``with`` body into a ``StorageError`` which says that ``path`` cannot be read."""
     try:
         yield
     except InUseError:

@@ -1,4 +1,4 @@
-"""A check of SQLite's write-ahead log, which tells damage from a write that a power loss has torn.
+"""A check of SQLite's write-ahead log, which distinguishes damage from a write that a power loss has torn.
 
 SQLite takes the first frame with a wrong checksum for the end of the log, and drops the rest without an error. That is
 right for the last transaction, of which any part may have reached the disk. But a transaction begins only when the one
@@ -15,12 +15,16 @@ from typing import IO, Final
 HEADER: Final = struct.Struct(">I4xI4x8s8s")
 """The magic number, the page size, the salt, and the checksum."""
 FRAME_HEADER: Final = struct.Struct(">4xI8s8s")
-"""A number that is not 0 in the last frame of a commit, the salt, and the checksum of the log so far."""
+"""The header of a frame: a number that is nonzero in the last frame of a commit, the salt, and the running checksum."""
 WORDS_BY_MAGIC: Final = {0x377F0682: "<II", 0x377F0683: ">II"}
 
 
 def count_commits(wal: IO[bytes]) -> int:
-    """Return how many commits SQLite will find. Raise ``ValueError`` if it would drop one that was followed by more."""
+    """Return how many commits SQLite will recover from a write-ahead log.
+
+    Raises ``ValueError`` if the log is damaged before its last transaction, so that SQLite would silently drop synced
+    commits.
+    """
     header = wal.read(HEADER.size)
     if not wal.read(1):  # the header is synced before the first frame is written
         return 0

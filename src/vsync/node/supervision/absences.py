@@ -1,4 +1,4 @@
-"""Which non-voter makes room when the list of nodes is full.
+"""Decides which absent non-voter is dropped when the cluster's list of nodes is full.
 
 Clients may get new addresses at each deployment, and their old entries would fill the list. So a new node displaces a
 non-voter that has no log, and has stopped cleanly or has been gone for an hour. No quorum counts such a node. Unlike a
@@ -33,16 +33,19 @@ _BITS: Final = (COUNT_BITS, 1, 34, 2, 1)  # of each field of a `Presence`
 
 
 class Presence(NamedTuple):
-    """What the cluster knows of a non-voter. The greater of two wins, so no later news can hide a log."""
+    """What the cluster knows about a non-voter: whether it has a log, and since when it has been running or absent.
 
-    entry: int  # the change of the list that added it, which tells it from earlier nodes with its number
+    Of two values, the greater tuple wins. ``has_log`` comes before the time, so that no later report can hide a log.
+    """
+
+    entry: int  # the version of the list that added it, which distinguishes it from earlier nodes with its number
     has_log: int = False
     since: int = 0  # in seconds of the wall clock
     state: int = RUNNING
-    needs_operator: int = False  # stored of a node of 0.7.0 or earlier, which is the last to be displaced
+    needs_operator: int = False  # was stored for nodes of 0.7.0 or earlier, which are displaced last
 
     def packed(self) -> int:
-        """Return the value of the watermark. Values are ordered as the tuples are."""
+        """Encode this tuple as one integer, to be stored in a watermark. The integers are ordered as the tuples are."""
         value = 0
         for field, bits in zip(self, _BITS, strict=True):
             value = (value << bits) + field
@@ -50,7 +53,7 @@ class Presence(NamedTuple):
 
     @classmethod
     def unpacked(cls, value: int) -> Presence:
-        """Return the presence that a watermark stands for."""
+        """Decode the value of a watermark that ``packed`` has produced."""
         fields = []
         for bits in reversed(_BITS):
             value, field = divmod(value, 1 << bits)
@@ -59,7 +62,10 @@ class Presence(NamedTuple):
 
 
 class Absences:
-    """Keeps track of the non-voters, at one node. Its methods raise ``StorageError`` if they cannot store that."""
+    """Tracks which non-voters are absent, so that one can be dropped when the cluster's list of nodes is full.
+
+    The information is stored in watermarks. The methods raise ``StorageError`` if that fails.
+    """
 
     def __init__(self, peers: Peers, watermarks: Watermarks) -> None:
         self._peers = peers
@@ -82,7 +88,11 @@ class Absences:
             self._store((node, self._observed(node, services, in_view)) for node in self._non_voters())
 
     def dispensable(self, in_view: Collection[int]) -> ListedNode | None:
-        """Return the node that makes room: of those that may, the one that has been absent longest."""
+        """Return the non-voter to drop from a full list of nodes, or None if none may be dropped.
+
+        A candidate has no log, and has stopped cleanly or been gone for an hour. The one that has been absent longest
+        is chosen.
+        """
         now, candidates = self._now(), []
         for node in self._non_voters():
             known = self._known(node)
@@ -95,7 +105,7 @@ class Absences:
         return min(candidates)[-1] if candidates else None
 
     def _observed(self, node: ListedNode, services: SiteServices, in_view: Collection[int]) -> Presence | None:
-        """Return the presence of a node as this site sees it; None if that is no news, or it cannot tell."""
+        """Return a non-voter's ``Presence`` as this site sees it now, or None if that is unchanged or unknown."""
         hello, known, reports = self._peers.last.get(node.number), self._known(node), services.view_raises
         if any(node.address in report.holders for report in reports.values()):
             return Presence(_entry_of(node), has_log=True)
@@ -143,5 +153,8 @@ def _entry_of(node: ListedNode) -> int:
 
 
 def _is_stopping(hello: Hello) -> bool:
-    """Whether a node is the witness of its current site, which it is only during a clean stop."""
+    """Return whether the sender of ``hello`` is stopping cleanly.
+
+    Only then does it announce its current site as ended.
+    """
     return hello.incarnation > 0 and is_witness(Address.of_site(hello.number, hello.incarnation), hello.system, hello)

@@ -22,7 +22,7 @@ from vsync.types import ListedNode
 
 
 class DataGuard:
-    """Checks the removals and the promotion that one node is about to ask for."""
+    """Checks that removing a node, or promoting this node to a voter, would not endanger the data of any service."""
 
     def __init__(self, roster: Roster, peers: Peers, recorder: NodeRecorder | None) -> None:
         self._roster = roster
@@ -30,7 +30,10 @@ class DataGuard:
         self._recorder = recorder
 
     def check_removal(self, node: ListedNode, driver: Driver) -> str:
-        """Return why the removal of a node has to wait, or "". Raise ``InputError`` if waiting would not help."""
+        """Return why the removal of ``node`` has to wait, or "" if it may go ahead.
+
+        Raises ``InputError`` if waiting would not help, because only that node has a service's state or latest log.
+        """
         services = {name: self._copies(name, self._sharing(name, driver)) for name in self._needed(node, driver)}
         for name, copies in services.items():
             match removal_risk(node.address, copies):
@@ -54,7 +57,11 @@ class DataGuard:
         return ""
 
     def may_promote(self, driver: Driver, waited: bool) -> bool:
-        """Return whether this node has a log of each logged service that it serves, or has ``waited`` long enough."""
+        """Return whether this learner may become a voter, because it has the latest log of each logged service that it
+        runs.
+
+        ``waited`` says that the wait for those logs has timed out, which allows the promotion anyway.
+        """
         services, me = {}, self._roster.number
         for name in logged_services(self._peers.hello.watermarks):
             is_serving = any(client.is_serving(name) for client in driver.clients.values())
@@ -79,11 +86,15 @@ class DataGuard:
         }
 
     def _needed(self, node: ListedNode, driver: Driver) -> list[str]:
-        """Return the services whose states must be kept: the logged ones, and those that a joiner waits for."""
+        """Return the groups whose state must survive the removal of ``node``.
+
+        These are the logged services, and the groups in which a joiner is waiting for the state.
+        """
         hellos = {**self._peers.heard, self._roster.number: self._peers.hello}
         needed = set(logged_services(self._peers.hello.watermarks))
         needed.update(name for hello in hellos.values() for name, _ in hello.awaiting)
-        if node.number in hellos and hellos[node.number].has_old_processes:  # they raise no watermarks
+        # Processes of old releases raise no watermarks, so any group may be logged.
+        if node.number in hellos and hellos[node.number].has_old_processes:
             needed.update(group.name for group in driver.site.all_groups())
         return sorted(needed)
 

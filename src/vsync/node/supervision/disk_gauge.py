@@ -12,7 +12,7 @@ from vsync.node.storage.headroom import Budget, measure
 
 
 class DiskGauge:
-    """Measures in a thread, so that a disk that hangs stops neither the node nor its status."""
+    """Measures the free space at the data directory. It uses a thread, so that a hung disk does not block the node."""
 
     def __init__(self, directory: str | os.PathLike[str] | None) -> None:
         self._directory = Path(directory) if directory else None
@@ -21,7 +21,10 @@ class DiskGauge:
         self._thread: threading.Thread | None = None
 
     def tick(self) -> None:
-        """Measure again, unless the last measurement has not ended. In virtual time, that waits until somebody asks."""
+        """Start a new measurement, unless the last one is still running.
+
+        In a simulation, ``as_json`` measures instead.
+        """
         self._is_outdated = True
         if self._directory and not _is_virtual() and not (self._thread and self._thread.is_alive()):
             self._thread = threading.Thread(target=self._measure, name="vsync disk gauge", daemon=True)

@@ -47,9 +47,10 @@ NOT_RESTORED: Final = (
 
 
 class Enrolment:
-    """The enrolment of one node.
+    """Gets this node into the cluster's list of nodes, by asking the addresses in its settings (its contacts).
 
-    ``handle`` gives the machine an input: a contact's list, a possible first list, or a refusal.
+    ``handle`` is called with a function that gives the lifecycle machine an input, such as a list that a contact has
+    sent.
     """
 
     def __init__(
@@ -63,16 +64,16 @@ class Enrolment:
         self._network = network
         self._handle = handle
         self._problems: dict[str, str] = {}  # why each contact was of no use when it was last asked
-        self._objection = ""  # why the cluster has not listed this node, although it runs
+        self._objection = ""  # why the running cluster has not added this node
         self._foreign: set[str] = set()  # the contacts that are in another cluster
         self._log = Log(roster.settings.address)
 
     @property
     def unanswered(self) -> tuple[str, ...]:
-        """The contacts from which its last complete try had no answer; all of them before that.
+        """The addresses in the setting ``join`` that did not answer in the last complete round; initially all of them.
 
-        A node that is listed by its name appears by that name. Its IP address would pass for an unlisted node, for
-        which a restart waits.
+        A node that the cluster lists by host name appears under that name. Its IP address would be mistaken for an
+        unlisted node, for which a restart waits.
         """
         contacts = []
         for address in self._silent:
@@ -82,24 +83,34 @@ class Enrolment:
 
     @property
     def problem(self) -> str:
-        """Why the last try has failed. The order of the answers does not matter, or the log would report each try."""
+        """Why the last attempt to get into the list of nodes has failed, or "" if no reason is known.
+
+        The text does not depend on the order of the answers. Otherwise it would keep changing, and be logged at each
+        attempt.
+        """
         contacts = sorted(self._problems, key=lambda contact: (contact not in self._foreign, contact))
         return self._objection or next(map(self._problems.get, contacts), None) or ""
 
     @property
     def has_found_cluster(self) -> bool:
-        """Whether a cluster runs that does not take this node. Then nobody should be told to create one."""
+        """Whether a running cluster was found that does not accept this node.
+
+        In that case, the operator must not be advised to create a cluster.
+        """
         return bool(self._objection or self._foreign)
 
     async def run(self) -> None:
-        """Ask the contacts whenever that is needed, until this is cancelled."""
+        """Ask the contacts to add this node whenever it may be missing from the list of nodes. Runs until cancelled."""
         while True:
             if self._is_needed():
                 await self._try()
             await asyncio.sleep(RETRY_SECONDS)
 
     def _is_needed(self) -> bool:
-        """Whether the node may be unlisted. A running node that has it in its list would connect to it."""
+        """Return whether to ask the contacts, because this node may be missing from the cluster's list of nodes.
+
+        The sign is that no running node has connected, as it would if this node were in its list.
+        """
         machine = self._machine
         running = {number for number, hello in machine.seen.heard.items() if hello.system}
         if machine.may_forget_list:  # its own site, and those of other non-voters, may be left from an ended system
@@ -132,7 +143,9 @@ class Enrolment:
             self._handle(lambda: self._machine.first_list_found(cluster, first_list(settings)))
 
     async def _contacts(self) -> tuple[list[str], list[str]]:
-        """Return the addresses to ask, and the names that have none."""
+        """Resolve the configured contacts, and return the addresses to ask and the host names that could not be
+        resolved.
+        """
         addresses: list[str] = []
         unknown: list[str] = []
         for contact in self._settings.contacts:

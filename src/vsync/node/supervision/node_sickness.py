@@ -32,19 +32,22 @@ FASTER_DISK: Final = "a faster disk"
 
 
 class NodeSickness:
-    """Whether a node leaves the view or stays out of it, and what it announces of its members meanwhile."""
+    """Takes this node out of the view while its disk is too slow, and decides when the node may return.
+
+    While the node is out, ``announced`` lists its sick members for its ``Hello``, since no group can show them then.
+    """
 
     def __init__(self, node: LifecycleMachine, peers: Peers, storage: PersistentState) -> None:
-        self.announced: tuple[tuple[str, str], ...] = ()  # services, each with the cause; outside, no group can show it
+        self.announced: tuple[tuple[str, str], ...] = ()  # pairs of a service and the cause of its member's sickness
         self._node, self._peers, self._storage = node, peers, storage
         self._machine = SicknessMachine(Lag(node.patience_seconds, node.settings.lease_seconds, tick_seconds=1))
         self._stays_out = False
-        self._shown: dict[str, str] = {}  # what the groups said of its members when it last had a lease
+        self._shown: dict[str, str] = {}  # by service: why the local member was sick when the node last had a lease
 
     def tick(self, driver: Driver | None) -> None:
         """Measure the disk, and renew ``announced``. Called once a second. Raises ``StorageError``."""
         if self._node.discovery.system:
-            self._machine.view_changed(self._node.seen.now_ms / 1000, [ME])  # it is in
+            self._machine.view_changed(self._node.seen.now_ms / 1000, [ME])  # the node is in the view
         elif self._stays_out:
             self._storage.write(as_probe=True)
         self._machine.lag.ticked(0 if self._node.serves() else self._storage.recent_write_seconds)
@@ -59,9 +62,10 @@ class NodeSickness:
             self.announced = tuple(sorted((self._shown | slow).items()))
 
     def must_leave(self) -> bool:
-        """Whether it has to end its site. Usually the others exclude it first, but not while it admits them.
+        """Return whether this node must end its site, because its disk is slow and the other nodes can do without it.
 
-        A node vouches by announcing no slow disk. Those that count have to reach each other.
+        Usually the others exclude a slow node first, but not while that node is admitting them. Another node counts as
+        healthy if it announces no slow disk, and the healthy nodes have to reach each other.
         """
         if not self._machine.ask():
             return False
@@ -72,12 +76,18 @@ class NodeSickness:
         return self._machine.answers_received(others)
 
     def decide_whom_to_avoid(self) -> tuple[int, ...]:
-        """Decide whether it stays out, and if so return all others. No site admits a node that does not reach it."""
+        """Return the nodes to announce as unreachable: all others while a slow disk keeps this node out, or else none.
+
+        This keeps the node out of the view, because no site admits a node that cannot reach it.
+        """
         self._stays_out = self._examine()
         return tuple(sorted(self._peers.others)) if self._stays_out else ()
 
     def waits_for(self) -> str:
-        """Return the cause if it is the disk. Any other would blame the wrong node."""
+        """Return the explanation if this node is not ready because of its slow disk, and otherwise "".
+
+        The explanation takes precedence over other causes, which would blame the wrong node.
+        """
         if self._node.is_stopping:
             return ""
         if self._is_slow():
@@ -88,20 +98,28 @@ class NodeSickness:
         return self._storage.recent_write_seconds >= self._machine.lag.slow_seconds
 
     def _examine(self) -> bool:
-        """Return whether it stays out. If it is out and its disk is slow, that is a strike.  Spec: Sickness!Exclude."""
+        """Return whether this node must stay out of the view because its disk is slow, or has been recently.
+
+        If the node has just dropped out with a slow disk, this also records the departure, which lengthens later waits.
+
+        Spec: Sickness!Exclude.
+        """
         if self._node.discovery.system:
             return False
         machine, now = self._machine, self._node.seen.now_ms / 1000
         if self._is_slow():
             machine.sickness_announced(ME, "slow_disk")
-            machine.view_changed(now, [])  # it is out, which is a strike if it was in
+            machine.view_changed(now, [])  # the node is out, which counts as a departure if it was in the view
         elif ME not in machine.sick_nodes(now):
             return False
         record = machine.record_of(now, ME)
         return bool(machine.examined(now, self._storage.recent_write_seconds, record, self._others()))
 
     def _others(self) -> Others:
-        """Return how the view does without this node, by the status of a node in it, which is renewed each second."""
+        """Return how healthy the other nodes are, from which this node decides whether the cluster needs it back.
+
+        The information comes from the status of a node in the view, which is fetched once a second.
+        """
         peers, voters = self._peers, self._voters()
         need_this_node = Others(holders=voters, healthy=(), present=())
         if (number := running_node(peers)) is None or not peers.heard[number].view:

@@ -14,12 +14,16 @@ from vsync.node.values.watermark_names import logged_services
 
 
 def health_of(peers: Peers, driver: Driver | None, *, has_waiting_process: bool) -> Health:
-    """Return how the node is doing. Without a site, a process that waits for one is all that it has to show."""
+    """Return which nodes this node cannot reach, and whether a logged service lacks members here or elsewhere.
+
+    A node without a site can have no members. ``has_waiting_process`` then says whether an application is waiting to
+    provide them.
+    """
     hello, unreached = peers.hello, peers.unreached()
     names = logged_services(hello.watermarks)
     if not (driver and driver.was_active):
         return Health(unreached=unreached, lacks_member=bool(names) and not has_waiting_process)
-    is_of_use = []  # for each service that waits
+    is_of_use = []  # for each service that lacks members: whether this node has a useful one
     all_lagging = shown_sick(driver, LAGGING) if names else []
     for name in names:
         members = _nodes_in(driver, name)
@@ -34,12 +38,17 @@ def health_of(peers: Peers, driver: Driver | None, *, has_waiting_process: bool)
 
 
 def shown_sick(driver: Driver | None, prefix: str) -> list[SickMember]:
-    """Return the sick members that the groups with this prefix show."""
+    """Return the members that the cluster reports as sick, for example because of a slow disk.
+
+    Such reports are encoded in the names of internal groups. ``prefix`` selects the kind: ``SICK`` or ``LAGGING``.
+    """
     return sick_members((group.name for group in driver.site.all_groups()), prefix) if driver else []
 
 
 def announced_sick(peers: Peers, driver: Driver | None) -> list[SickMember]:
-    """Return the sick members that this node and the others have last announced."""
+    """Return the sick members that nodes have reported in their last ``Hello``, except those that are in their
+    group.
+    """
     roster = peers.roster
     hellos = {**peers.last, roster.number: peers.hello}
     return [
