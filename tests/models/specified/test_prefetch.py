@@ -77,7 +77,7 @@ class DrivenPrefetch(PrefetchingNodes):
     def possible_moves(self, chance):
         """Return the moves with their weights."""
         m = chance.choice(MEMBERS)
-        is_refused = chance.random() < (0.5 if self.waits_for == "join" else 0.15)
+        is_refused = chance.random() < 0.2
         moves = {
             partial(self.update, chance.choice([1, 2, 3]), is_refused): 14 if self.waits_for else 3,
             partial(self.proceed, chance.choice([1, 2, 3, 4]), chance.random() < 0.4): 22,
@@ -85,6 +85,8 @@ class DrivenPrefetch(PrefetchingNodes):
         }
         if self.attempt:
             moves[partial(self.leave)] = 1
+        if self.waits_for == "join" and self.replica_at(JOINER).copy:
+            moves[partial(self.join_with_a_bad_tail)] = 8
         if self.waits_for and self.are_serving():
             moves[partial(self.compete)] = 3
             moves[partial(self.crash, m)] = 0.5
@@ -178,6 +180,11 @@ class DrivenPrefetch(PrefetchingNodes):
             assert is_equal, f"the joiner has another version of {name!r} than the members"
         if self.has_log:
             self.check_the_log()
+
+    def join_with_a_bad_tail(self):
+        """The last update raises at the copy only, so the joiner has to reject the tail."""
+        self.update(2, is_refused=True)
+        self.join(updates=0)
 
     def check_the_log(self):
         """The first write has all updates once. What the joiner has prefetched, it does not save again."""

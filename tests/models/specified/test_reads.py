@@ -133,7 +133,7 @@ class DrivenReads(Spying):
         """Take the next move from a shuffled deck, so that even a few runs have all of them."""
         if not self.moves_left:
             deck = [self.update, self.read, self.read_under_load, self.read_during_barriers, self.read_at_rest]
-            deck += [self.change_disk, self.watch, self.watch]
+            deck += [self.change_disk, self.watch, self.watch_as_client]
             deck += [self.lose_one, self.lose_one_in_a_standstill, self.cut_off_at_rest, self.lose_all]
             self.moves_left = self.cluster.chance.sample(deck, len(deck))
         move = self.moves_left.pop()
@@ -174,9 +174,11 @@ class DrivenReads(Spying):
     def change_disk(self, p, choose):
         self.do(lambda cluster: cluster.slow_disk(p, choose([0.001, 0.01, 0.04])))
 
-    def watch(self, p, choose):
+    def watch_as_client(self, p, choose):
+        self.watch(p, choose, Member.watch_as_client)
+
+    def watch(self, p, choose, routine=Member.watch):
         """A watch continues where the last one at that node has stopped. An update follows, which one log gets late."""
-        routine = choose([Member.watch, Member.watch, Member.watch_as_client])
         if (p, routine) not in self.watches:
             shown = self.shown.setdefault((p, routine), [])
             self.watches[p, routine] = self.start(p, partial(routine, shown=shown))
