@@ -191,7 +191,7 @@ class Application:
 
     # -- What the nodes say ---------------------------------------------------------------------
 
-    def told(self, name: str, output: MulticastOk | Deliver | Install | Safe | Left) -> None:
+    def record_output(self, name: str, output: MulticastOk | Deliver | Install | Safe | Left) -> None:
         """Record an output of the node ``name``. Raises Misbehaviour if the protocol does not allow that output now."""
         member = self.members[name]
         match output:
@@ -343,7 +343,7 @@ class Application:
                     break
         return min(found, key=lambda each: each[0], default=None)
 
-    def is_in_debt(self) -> bool:
+    def has_unfinished_work(self) -> bool:
         """Return whether the group still has unfinished work, such as a message that some member has not delivered.
 
         This examines the latest messages first, because that finds unfinished work soonest.

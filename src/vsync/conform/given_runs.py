@@ -10,7 +10,7 @@ from typing import Final
 import msgspec
 
 from vsync.conform.levels import Settings
-from vsync.conform.moves import SEED_MAX, Scenario, idle_arguments, unknown_nodes, why_impossible
+from vsync.conform.moves import SEED_MAX, Scenario, ineffective_arguments, unknown_nodes, why_impossible
 from vsync.conform.processes import Processes
 from vsync.conform.repeatability import repeated
 from vsync.conform.results import RunResult, play
@@ -54,7 +54,7 @@ def run_scenario(command: Sequence[str | os.PathLike[str]], settings: Settings, 
         raise InputError(f"the scenario is not valid: {error}") from None
     if unknown := unknown_nodes(scenario):
         raise InputError(f"the scenario names the node {unknown[0]!r}, but begins with n1 to n{scenario.nodes}")
-    for sentence in dict.fromkeys(idle_arguments(scenario, settings)):
+    for sentence in dict.fromkeys(ineffective_arguments(scenario, settings)):
         warnings.warn(sentence, stacklevel=2)
     result = replayed(command, settings, scenario)
     for move in result.skipped:

@@ -428,7 +428,7 @@ def why_impossible(move: Move, settings: Settings, features: Sequence[str]) -> s
     return "nodes join only at the level state" if isinstance(move, Join) and not settings.reaches("state") else ""
 
 
-def idle_arguments(scenario: Scenario, settings: Settings) -> list[str]:
+def ineffective_arguments(scenario: Scenario, settings: Settings) -> list[str]:
     """Return a warning for each argument of a scenario or its settings that has no effect."""
     found = []
     if settings.nodes not in (None, scenario.nodes):

@@ -99,10 +99,10 @@ def repeated(nodes: Nodes, earlier: RunResult, is_late: Callable[[], bool], *, f
             repeat(new, 1)
             if difference():
                 repeat(new, REPEATS)
-    return Repeats(runs=(*used, *new), difference=difference(), leak=_leak(used, new))
+    return Repeats(runs=(*used, *new), difference=difference(), leak=_reset_failure(used, new))
 
 
-def _leak(used: list[RunResult], new: list[RunResult]) -> RunResult | None:
+def _reset_failure(used: list[RunResult], new: list[RunResult]) -> RunResult | None:
     """Return a failing run if the repeats show that the program retains state across a reset, and otherwise None.
 
     The reset is blamed if all runs in new processes are identical, and every run in reused processes differs from them.

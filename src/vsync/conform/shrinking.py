@@ -192,12 +192,12 @@ def _without_moves(length: int, result: RunResult) -> Iterator[Scenario]:
     """
     for start in reversed(range(0, len(result.made), max(length // 2, 1))):
         yield _spliced(result, start, length)
-        aim = _last_aim(result.made[start : start + length])
+        aim = _final_until(result.made[start : start + length])
         if length > 1 and (ms := _duration_ms(result, start, length)):
             yield _spliced(result, start, length, aim or Wait(ms))
 
 
-def _last_aim(made: Sequence[Made]) -> Until | None:
+def _final_until(made: Sequence[Made]) -> Until | None:
     """Return the last of the given moves that lets time pass, if that move is an `Until`, and otherwise None.
 
     When shrinking removes these moves, it retains this `Until`, because the next fault is aimed at the step that it

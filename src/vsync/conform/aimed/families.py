@@ -240,7 +240,7 @@ def highest_proposal(draw: Draw) -> Iterator[Move]:
 # -- The flush ----------------------------------------------------------------------------------------
 
 
-def _last_words(draw: Draw, witness: str, late_ms: int = 60) -> Iterator[Move]:
+def _multicast_and_crash(draw: Draw, witness: str, late_ms: int = 60) -> Iterator[Move]:
     """Yield moves in which a member multicasts and crashes, and only ``witness`` receives the messages promptly.
 
     The packets to all other members are delayed by ``late_ms``.
@@ -310,7 +310,7 @@ def witness_fails(draw: Draw) -> Iterator[Move]:
     afterwards, or when it installs the new view.
     """
     witness, chance = draw.perhaps_leader(), draw.chance
-    yield from _last_words(draw, witness)
+    yield from _multicast_and_crash(draw, witness)
     draw.victim(witness)
     yield from (*draw.sometimes(Multicast(witness)), Crash(witness, "install"))
     if len(draw.members) > 2:  # the view change begins again
@@ -339,7 +339,7 @@ def straggler(draw: Draw) -> Iterator[Move]:
     yield from (Multicast(name) for name in chance.sample(draw.members, 2))
     yield from draw.sometimes(Delay(HARNESS, draw.anyone(), 15))
     if chance.random() < 0.7:
-        yield from _last_words(draw, chance.choice((behind, draw.anyone())))
+        yield from _multicast_and_crash(draw, chance.choice((behind, draw.anyone())))
 
 
 def abandoned_round(draw: Draw) -> Iterator[Move]:

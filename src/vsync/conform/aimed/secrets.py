@@ -78,8 +78,8 @@ class Secrets(Watching):
         deliver.
         """
         run, node = self._run, self._pick((self._head(), self._any_node()))
-        keepers = [node, *self._some(self._others(node), self._room() - 1)]
-        self._renew()
+        keepers = [node, *self._some(self._others(node), self._most_losses() - 1)]
+        self._extend_faults()
         hearing = self._some(self._others(node), self._pick((1, 2))) if self._odds(0.25) else keepers
         for other in self._others(node, *hearing):
             self._cut(node, other)
@@ -103,7 +103,7 @@ class Secrets(Watching):
 
         Several nodes then lack different messages, while the group works out which messages all nodes have.
         """
-        self._renew()
+        self._extend_faults()
         for sender in self._some(self._nodes(), self._pick((2, 3))):
             for other in self._some(self._others(sender), 1):
                 self._make_one_of(Lose(sender, other, self._ms(self._until_ms)), Drop(sender, other))
@@ -130,7 +130,7 @@ class Secrets(Watching):
             if (step := self._pause(self._until_ms + self._timeouts_ms[-1], is_point)) is None:
                 return
             if is_secret(step):
-                self._renew()
+                self._extend_faults()
                 for other in self._others(step.node):
                     self._cut(step.node, other)
                 self._lose([step.node])
@@ -139,8 +139,8 @@ class Secrets(Watching):
                 obstacles -= 1
                 self._obstruct(step.node, doubts=self._odds(0.8))
             elif self._odds(0.4):  # the node does not wait for answers from the nodes that it suspects
-                for other in self._doubted[step.node][: self._room()]:
-                    self._renew()
+                for other in self._doubted[step.node][: self._most_losses()]:
+                    self._extend_faults()
                     self._cut(step.node, other)
 
     # -- Faults ---------------------------------------------------------------------------------
@@ -151,7 +151,7 @@ class Secrets(Watching):
         With ``doubts``, also cause a wrong suspicion between ``node`` and another node, usually the oldest.
         """
         others = self._others(node)
-        self._renew()
+        self._extend_faults()
         for links in ([(node, other) for other in others], [(other, node) for other in others]):
             share = self._pick((0, 0.5, 0.5))
             for link in links:
@@ -176,7 +176,7 @@ class Secrets(Watching):
                 self._doubted[other].insert(0, node)
             run.make(Suspect(node, self._ms(self._until_ms - run.now_ms)))
 
-    def _renew(self) -> None:
+    def _extend_faults(self) -> None:
         """Move the end of the faults to a later time, so that the next faults outlast all earlier ones."""
         self._until_ms = max(self._until_ms, self._run.now_ms) + self._lasting_ms()
 
@@ -196,7 +196,7 @@ class Secrets(Watching):
     def _multicast(self, node: str) -> None:
         self._run.make(Multicast(node, self._pick(self._mix)))
 
-    def _room(self) -> int:
+    def _most_losses(self) -> int:
         """Return how many nodes may crash or be cut off at once.
 
         This is the largest minority. At the level `views`, which needs no majority, it is a random number.

@@ -307,20 +307,20 @@ class LogRun(Engine):
         self._armed.clear()  # or a new fault would begin
         patience_ms = self.settings.patience_ms
         # A removed node may still be needed to tell the others so. But it may also disturb their elections for ever.
-        if not self._outsiders() or self._debt(patience_ms // 4):
+        if not self._outsiders() or self._probe_service(patience_ms // 4):
             self._stop_outsiders()
             self.was_progress_due = self._is_progress_due()
             if self.was_progress_due:
                 self._demand_progress()
             else:
-                self._debt(patience_ms // 4)
+                self._probe_service(patience_ms // 4)
         self._stop_outsiders()
 
     def _demand_progress(self) -> None:
         """Fail the run unless the cluster serves clients again within `patience_ms` and the extra `OVERTIME`."""
         first_event, self.waited_from_ms = len(self.events), self.now_ms
         self._last_step = math.inf if self._moves_left else len(self.steps) + self.wait_steps
-        debt = self._debt(self.settings.patience_ms)
+        debt = self._probe_service(self.settings.patience_ms)
         self._last_step = math.inf
         if not debt or self.has_failed:
             return
@@ -329,7 +329,7 @@ class LogRun(Engine):
         )
         logged = {name: bytes(node.stderr) for name, node in self.nodes.items()}
         has_overtime = (self.has_overtime or self._moves_left) and not self._outsiders()
-        if has_overtime and not self._debt(OVERTIME * self.settings.patience_ms):
+        if has_overtime and not self._probe_service(OVERTIME * self.settings.patience_ms):
             self.stall = None
         elif self._outsiders():  # a change was answered only now, so its node has yet to be shut down
             self.stall = None
@@ -348,7 +348,7 @@ class LogRun(Engine):
             or self._bytes > OVERTIME_SHARE * protocol.RUN_BYTES_MAX
         )
 
-    def _debt(self, ms: int) -> str:
+    def _probe_service(self, ms: int) -> str:
         """Test whether the cluster works, and return a description of what it failed to do, or an empty string.
 
         Clients try for ``ms`` milliseconds to get a new entry acknowledged and applied by all members. If the program
@@ -476,7 +476,7 @@ class LogRun(Engine):
             self._record(source, "duplicate", f"sends a packet to {dest} that will arrive twice")
         return arrivals
 
-    def _told(self, name: str, output: Output) -> None:
+    def _handle_output(self, name: str, output: Output) -> None:
         match output:
             case protocol.Apply(index=index, entry=entry):
                 self._apply(name, index, entry)

@@ -138,7 +138,7 @@ class Engine(ABC):
         """Let time pass until all faults have ended and the nodes have finished their work, or until they time out."""
 
     @abstractmethod
-    def _told(self, name: str, output: Output) -> None:
+    def _handle_output(self, name: str, output: Output) -> None:
         """Handle a node's output for the application or the clients, such as a delivery.
 
         Raises Misbehaviour if the level does not allow the output.
@@ -210,7 +210,7 @@ class Engine(ABC):
             self.made[-1] = attrs.evolve(self.made[-1], move=self._until(self.paused))
         return self.paused is not None
 
-    def way_here(self) -> Scenario:
+    def prefix_to_here(self) -> Scenario:
         """Return a scenario that replays this run up to the latest step, and pauses there.
 
         Call this only during `watch`.
@@ -408,7 +408,7 @@ class Engine(ABC):
             step.outputs = self._exchange(name, self._as_sent(name, line) if is_init else line, is_init)
         except Misbehaviour as cause:
             raise BadNode(name, line, cause) from None
-        self._took(step)
+        self._after_step(step)
 
     def _as_sent(self, name: str, init: bytes) -> bytes:
         """Return the `init` line that is actually sent to a node, given the line that is recorded.
@@ -423,7 +423,7 @@ class Engine(ABC):
 
     # -- Outputs --------------------------------------------------------------------------------
 
-    def _took(self, step: Step) -> None:
+    def _after_step(self, step: Step) -> None:
         self.paused = step
         if not (self._is_awaited and self._is_awaited(step)):
             self._resume()
@@ -476,7 +476,7 @@ class Engine(ABC):
                 case protocol.InitOk():
                     pass
                 case _:
-                    self._told(name, output)
+                    self._handle_output(name, output)
                     if not self.is_running(name):  # it has said that it is excluded
                         return
         if crash:

@@ -204,7 +204,7 @@ class Run(Engine):
                     self._is_awaited = None  # an `Until` would not have stopped it
                 seen = len(application.events), self._faults_until_ms
                 self.was_progress_due = application.is_progress_due()
-                if not application.is_in_debt():
+                if not application.has_unfinished_work():
                     return
                 continue
             since_ms = self.waited_from_ms = max(calm_ms, application.delivered_ms)
@@ -217,16 +217,16 @@ class Run(Engine):
 
     # -- Outputs --------------------------------------------------------------------------------
 
-    def _told(self, name: str, output: Output) -> None:
+    def _handle_output(self, name: str, output: Output) -> None:
         match output:
             case protocol.Excluded():
                 self.application.excluded(name)
                 self._stop(name)
             case protocol.Deliver() | protocol.Install():
-                self.application.told(name, output)
+                self.application.record_output(name, output)
                 self.packets, self.delays = self._arrived, max(self.delays, self._depth[name])
             case protocol.MulticastOk() | protocol.Safe() | protocol.Left():
-                self.application.told(name, output)
+                self.application.record_output(name, output)
             case _:
                 raise Misbehaviour(f"wrote {protocol.type_of(output)}, which only the level log has")
 

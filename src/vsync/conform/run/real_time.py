@@ -71,10 +71,10 @@ class RealTime(Engine):
             self._faults_until_ms = max(self._faults_until_ms, self.now_ms + 2 * _START_POLL_MS)
             self._at(self.now_ms + _START_POLL_MS, partial(self._watch_start, name, init))
 
-    def _took(self, step: Step) -> None:
+    def _after_step(self, step: Step) -> None:
         if protocol.InitOk() in step.outputs:
             self._starting.pop(step.node, None)
-        super()._took(step)
+        super()._after_step(step)
 
     def _next(self, end_ms: int) -> bool:
         if self.has_failed:
@@ -93,7 +93,7 @@ class RealTime(Engine):
                     self.steps.append(step := Step(self.now_ms, name, b"", outputs, -1, len(self.events)))
                     if len(self.steps) > protocol.RUN_STEPS_MAX:
                         raise Misbehaviour(TOO_BUSY, is_costly=True)
-                    self._took(step)
+                    self._after_step(step)
                     if self.paused or self.has_failed:
                         return True
             except Misbehaviour as cause:

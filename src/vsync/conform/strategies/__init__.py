@@ -20,7 +20,7 @@ These modules use the following terms:
 - A *pursuit* is an episode in which every turn loses the node that has got furthest.
 - A step's *signature* is the kind of its input and the kinds of its outputs.
 - A *behaviour* is a signature, or the outputs of two consecutive steps of one node.
-- A *way* is a scenario that leads up to a rare behaviour, so that a later run can continue from there.
+- A *prefix* is a scenario that leads up to a rare behaviour, so that a later run can continue from there.
 - An *expense* is one of two costly kinds of run: one with a large burst of multicasts, or one with a very long fault.
 """
 

@@ -41,7 +41,7 @@ class Actions(Aiming):
         if not node:
             node = head if self._odds(0.55 if reaches("views") else 0.8) else self._pick(self._others(head) or [head])
         others = self._others(node) or [node]
-        moves: list[Move] = [Crash(node)] * self._has_spare(node)
+        moves: list[Move] = [Crash(node)] * self._can_afford_crash(node)
         if not reaches("views"):
             self._make_one_of(*moves, Partition((node,), ms), *[Restart(node, ms=self._pick(SHORT_MS))] * 3)
             self._request()
@@ -93,7 +93,7 @@ class Actions(Aiming):
         forgets = self._pick(("", "now", "now", "store"))
         for witness in witnesses if forgets == "store" else ():
             self._reboot(witness, "store", (sender,), self._pick(SHORT_MS))
-        self._provoke(sender)
+        self._cause_packets(sender)
         self._wait(self._pick((1, 1, 1, 2, 3)))
         if self._odds(0.2 if is_short else 0.85):
             self._block(sender, ANY, ms)
@@ -103,7 +103,7 @@ class Actions(Aiming):
         for witness in witnesses if forgets == "now" else ():
             self._run.make(Restart(witness, ms=self._pick(SHORT_MS)))
 
-    def _provoke(self, sender: str) -> None:
+    def _cause_packets(self, sender: str) -> None:
         """Make ``sender`` or other members multicast, so that a fault which was just set up has packets to act on.
 
         This does nothing if the run is paused at a step, because the fault then hits the packets of that step.
@@ -131,14 +131,14 @@ class Actions(Aiming):
         crash = Crash(node, "send", tuple(sorted(reaching)), after_packets=after_packets or UNSET)
         if "restart" in self._features and self._odds(0.7):
             run.make(Restart(node, "send", crash.reaching, after_packets=crash.after_packets))
-        elif self._has_spare("" if is_join else node):
+        elif self._can_afford_crash("" if is_join else node):
             run.make(crash)
         if is_join:
             run.make(Join())
         else:
             self._multicast(node)
 
-    def _has_spare(self, node: str = "") -> bool:
+    def _can_afford_crash(self, node: str = "") -> bool:
         """Return whether the group can afford one more crash without losing its majority.
 
         If ``node`` is given, the harness must also still be able to demand progress after that node's crash. The answer

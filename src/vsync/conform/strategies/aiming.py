@@ -39,7 +39,7 @@ class Aiming(Faults):
         self._decision: Moment = "install" if settings.reaches("views") else "deliver"
         self._keeps_majority = True
         self._leader = "n1"  # the last node that a packet or timer has caused to send to several
-        self.observed.expense = knowledge.affordable()
+        self.observed.expense = knowledge.next_costly_kind()
 
     # -- Watching the program -------------------------------------------------------------------
 
@@ -165,7 +165,7 @@ class Aiming(Faults):
         timeout_ms = timeout_ms or self._pick([*self._timeouts_ms, *slowest])
         return min(int(timeout_ms * self._pick((1.5, 2, 3))), longest_ms)
 
-    def _in_turn(self, question: str, options: Sequence[T]) -> T:
+    def _round_robin(self, question: str, options: Sequence[T]) -> T:
         """Return the next of ``options`` in round-robin order, which continues across runs and seeds.
 
         ``question`` names the choice, and each name has its own position. For a choice that is seldom made, drawing at

@@ -213,7 +213,7 @@ class Adversary(Sustained):
         ms = self._ms(left_ms + self._pick((0, turn_ms, turn_ms)) + self._pick((0, 1, 2, 3, 4)))
         self._focus = [leader]
         if self._decision in step.moments:
-            if self._has_spare() and "crash" in self._faults and self._odds(0.5):
+            if self._can_afford_crash() and "crash" in self._faults and self._odds(0.5):
                 run.make(Crash(leader, self._decision))
             else:
                 self._block(leader, ANY, left_ms + turn_ms)
@@ -277,7 +277,7 @@ class Adversary(Sustained):
         """
         run, members, ms = self._run, self._run.active(), self._lasting_ms(self._timeouts_ms[0])
         self._request()
-        case = self._in_turn("replacement", ("install", "amid", "before", "install", "amid"))
+        case = self._round_robin("replacement", ("install", "amid", "before", "install", "amid"))
         for lag in (*self._some((1, 5), 2), 0) if case == "before" else [0] * self._pick((2, *[JOINS_MAX] * 3)):
             if lag:  # the last joiner overtakes this one, which does not know it
                 self._block(f"n{len(run.nodes) + 1}", ANY, lag * ms)
@@ -301,8 +301,8 @@ class Adversary(Sustained):
 
         The group then has to catch up, perhaps after a crash. Finally a new node joins, if the level has joins.
         """
-        run, count = self._run, self._in_turn("burst", BURSTS)
-        case = self._in_turn(f"burst of {count}", ("lag", "lag, crash", "backlog", "backlog, crash", "lag, change"))
+        run, count = self._run, self._round_robin("burst", BURSTS)
+        case = self._round_robin(f"burst of {count}", ("lag", "lag, crash", "backlog", "backlog, crash", "lag, change"))
         head, ms = self._head(), self._lasting_ms()
         others = self._others(head) or [head]
         if "lag" in case:  # one node misses all, and another may have to buffer all but the first
@@ -327,7 +327,7 @@ class Adversary(Sustained):
         run, ms = self._run, min(self._settings.patience_ms, MS_MAX)
         if "loss" not in self._faults:  # each retransmission will arrive, and take a step
             ms = min(ms, 50 * self._timeouts_ms[-1])
-        case = self._in_turn("long fault", ("link", "idle", "change", "node", "partition"))
+        case = self._round_robin("long fault", ("link", "idle", "change", "node", "partition"))
         if case == "change":
             self._change()
             self._watch(Settle(), 0.6)

@@ -124,7 +124,7 @@ class GroupTurns(Actions, Turns):
 
     def _confine(self, node: str, witnesses: Sequence[str]) -> None:
         can_block = "delay" in self._faults or "loss" in self._faults
-        if "crash" in self._faults and self._has_spare(node) and (not can_block or self._odds(0.1)):
+        if "crash" in self._faults and self._can_afford_crash(node) and (not can_block or self._odds(0.1)):
             self._run.make(Crash(node, "send", tuple(sorted(witnesses))))
             return
         ms, is_brief = self._lasting_ms(), not self._is_pursuit and self._odds(0.3)
@@ -154,7 +154,7 @@ class GroupTurns(Actions, Turns):
         for node in victims if "crash" in self._faults and self._odds(self._crash_share) else ():
             if "restart" in self._features and self._odds(0.8):
                 self._reboot(node, *self._moment(node), self._any_ms())
-            elif self._has_spare(node):
+            elif self._can_afford_crash(node):
                 self._crash_at_once(node)
             else:
                 continue

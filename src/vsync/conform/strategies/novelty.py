@@ -127,7 +127,7 @@ class Knowledge:
         self._aims = Counter[Signature]()
         self._mean_aims = 0.0  # how often the signature of an average aim was hit
         self._seen = Counter[Hashable]()
-        self._ways: dict[Hashable, tuple[Scenario, int]] = {}
+        self._prefixes: dict[Hashable, tuple[Scenario, int]] = {}
         self._spent = Counter[str]()
         self._runs_with = Counter[str]()
         self._expenses = [*COSTLY_RUNS]
@@ -149,9 +149,9 @@ class Knowledge:
         if not observed.expense:
             for signature, ms in observed.silences.items():
                 self._silences.setdefault(signature, []).append(ms)
-            for behaviour, way in observed.behaviours.items():
-                if way:
-                    self._ways[behaviour] = way
+            for behaviour, prefix in observed.behaviours.items():
+                if prefix:
+                    self._prefixes[behaviour] = prefix
 
     def timeouts_ms(self) -> list[int]:
         """Return the program's apparent timeouts, in ascending order.
@@ -178,7 +178,7 @@ class Knowledge:
         """Return whether a step has a kind of output that most runs lack, such as a snapshot."""
         return any(5 * (self._seen[output] + 1) < 2 * self._runs for output in signature[1])
 
-    def wants_way(self, behaviour: Hashable, steps: int) -> bool:
+    def should_save_prefix(self, behaviour: Hashable, steps: int) -> bool:
         """Return whether to save the moves that led to ``behaviour``, so that later runs can start from there.
 
         The moves are saved if at most a quarter of the runs have shown the behaviour, and this run has reached it
@@ -187,19 +187,19 @@ class Knowledge:
         """
         if 4 * self._seen.get(behaviour, 0) > self._runs:
             return False
-        return steps < self._ways.get(behaviour, (None, 2 * self._steps / self._runs))[1]
+        return steps < self._prefixes.get(behaviour, (None, 2 * self._steps / self._runs))[1]
 
-    def rare_way(self, chance: Random) -> tuple[Hashable, Scenario] | None:
+    def choose_rare_prefix(self, chance: Random) -> tuple[Hashable, Scenario] | None:
         """Choose a rare behaviour of an earlier run, and return it with the scenario that leads up to it.
 
         Rarer behaviours and shorter scenarios are more likely. Return None during the first few runs, or if no scenario
         is saved.
         """
-        if self._runs < FIRST_RUNS or not self._ways:
+        if self._runs < FIRST_RUNS or not self._prefixes:
             return None
-        weights = [1 / (self._seen[each] * (20 + steps)) for each, (_, steps) in self._ways.items()]
-        (behaviour,) = chance.choices([*self._ways], weights)
-        return behaviour, self._ways[behaviour][0]
+        weights = [1 / (self._seen[each] * (20 + steps)) for each, (_, steps) in self._prefixes.items()]
+        (behaviour,) = chance.choices([*self._prefixes], weights)
+        return behaviour, self._prefixes[behaviour][0]
 
     def turn(self, question: str) -> int:
         """Return the position in the round-robin order for the choice named ``question``.
@@ -208,7 +208,7 @@ class Knowledge:
         """
         return self._seed + self._asked[question]
 
-    def affordable(self) -> str:
+    def next_costly_kind(self) -> str:
         """Return which costly kind of run to make next: "burst", "long fault", or an empty string for neither.
 
         A costly run is allowed only while such runs have taken a small share of all steps so far.

@@ -76,9 +76,9 @@ class Sustained(GroupTurns):
         for _ in range(ROUNDS_MAX):
             if len(run.steps) > end or len(self._nodes()) < 2 or not self._is_alive():
                 break
-            if not (run.paused or run.application.is_in_debt()):
+            if not (run.paused or run.application.has_unfinished_work()):
                 seen.clear()
-                self._stir(churn)
+                self._give_work(churn)
             elif run.paused and "install" in run.paused.moments and self._odds(0.25):
                 self._silence(run.paused)
             elif not swarm or self._odds(load):
@@ -100,7 +100,7 @@ class Sustained(GroupTurns):
         if self._others(source) and self._odds(0.7):
             self._block(source, self._pick(self._others(source)), self._lasting_ms(self._timeouts_ms[-1]))
 
-    def _stir(self, churn: float) -> None:
+    def _give_work(self, churn: float) -> None:
         """Give an idle group work: a failure or a join with the probability ``churn``, and otherwise a multicast."""
         if not self._odds(churn):
             self._load()
@@ -189,7 +189,7 @@ class Sustained(GroupTurns):
     def _silence(self, step: Step) -> None:
         """Crash or cut off the node that installs a view in ``step``, so that few other nodes hear of the view."""
         reached = self._witnesses(self._others(step.node))
-        if self._has_spare(step.node) and self._odds(0.5):
+        if self._can_afford_crash(step.node) and self._odds(0.5):
             self._run.make(Crash(step.node, "install", tuple(reached)))
         else:
             ms = self._lasting_ms()
@@ -207,7 +207,7 @@ class Sustained(GroupTurns):
             for each in (node, *others):
                 self._reboot(each, *self._moment(each), self._pick((1, 3, self._length_ms())))
             self._focus = [node]
-        elif self._has_spare(node):
+        elif self._can_afford_crash(node):
             self._run.make(Crash(node, *self._moment(node), self._pick(DETECTION_MS)))
 
     def _admit(self) -> None:

@@ -52,10 +52,10 @@ class Watching(Choices, ABC):
 
     def _rare_beginning(self) -> Scenario | None:
         """Occasionally return a scenario that replays an earlier run up to a rare step. Usually, return None."""
-        way = self._knowledge.rare_way(self._chance) if self._odds(CONTINUED_SHARE) else None
-        if way is None:
+        prefix = self._knowledge.choose_rare_prefix(self._chance) if self._odds(CONTINUED_SHARE) else None
+        if prefix is None:
             return None
-        self.observed.origin, beginning = way
+        self.observed.origin, beginning = prefix
         return beginning
 
     def _follow(self, step: Step, signature: Signature) -> None:
@@ -68,8 +68,9 @@ class Watching(Choices, ABC):
 
     def _note(self, behaviour: Hashable) -> None:
         if behaviour not in self.observed.behaviours:
-            way = self._run.way_here() if self._knowledge.wants_way(behaviour, len(self._run.steps)) else None
-            self.observed.behaviours[behaviour] = None if way is None else (way, len(self._run.steps))
+            should_save = self._knowledge.should_save_prefix(behaviour, len(self._run.steps))
+            prefix = self._run.prefix_to_here() if should_save else None
+            self.observed.behaviours[behaviour] = None if prefix is None else (prefix, len(self._run.steps))
 
     # -- Nodes ----------------------------------------------------------------------------------
 
