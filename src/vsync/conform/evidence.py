@@ -183,7 +183,7 @@ def has_saved_run(folder: Path) -> bool:
 def _replace_run(folder: Path, files: dict[str, bytes]) -> None:
     is_ours = has_saved_run(folder)
     stale = [path for name in (PICTURE, STEPS, "n[0-9].stderr", "n[0-9][0-9].stderr") for path in folder.glob(name)]
-    remedy = "it is not of an earlier run, so name another folder for the failing run"
+    remedy = "vsync conform did not write it, so name another folder for the failing run"
     check_unnamed(stale, lambda _: is_ours, remedy)  # beside the new trace, they would pass for ours
     write_unnamed({folder / name: content for name, content in files.items()}, lambda _: is_ours, remedy, stale)
 

@@ -131,7 +131,10 @@ class Settings:
         if self.nodes is not None and not 2 <= self.nodes <= NODES_MAX:
             raise InputError(f"a run cannot begin with {self.nodes} nodes: give a number from 2 to {NODES_MAX}")
         if self.failures is not None and self.failures < 1:
-            raise InputError("at least one node must be allowed to fail: for none, leave out crash and suspicion")
+            raise InputError(
+                "at least one node must be allowed to fail. To test without failures, leave out the faults crash "
+                "and suspicion"
+            )
         if not (0 < self.patience_ms <= 3_600_000 and 0 < self.step_seconds <= 3_600):
             raise InputError("the patience and the step timeout must be more than 0, and at most an hour")
         if self.memory_mib < 1:
