@@ -138,7 +138,7 @@ class Admin:
             ChangeUnconfirmed: The time is up.
         """
         answer, waited = await self._current_answer()
-        old = _named(answer, node)
+        old = _find_node(answer, node)
         nodes = await self._remove(Nodes("remove", old.address), waited)
         await self._check_copies(old.address, nodes)
         return nodes
@@ -164,7 +164,7 @@ class Admin:
         address = normalized(address)
         answer, waited = await self._current_answer()
         try:
-            old = _named(answer, node)
+            old = _find_node(answer, node)
         except InputError as error:
             if node_at(answer.nodes, address):
                 raise
@@ -295,7 +295,7 @@ def _check_name(machine: str) -> None:
         raise InputError(f"the name of a host may have {NAME_MAX} characters at most: choose a shorter one")
 
 
-def _named(answer: NodesAnswer, name: str | int) -> ListedNode:
+def _find_node(answer: NodesAnswer, name: str | int) -> ListedNode:
     nodes = answer.nodes.nodes
     if str(name).isdecimal():
         found = next((node for node in nodes if node.number == int(name)), None)

@@ -77,7 +77,7 @@ async def initialize(
 
 async def _candidates(address: str, network: Network) -> list[Candidate]:
     """Return the nodes of the new cluster. Raises ``InputError`` if one of them already belongs to a cluster."""
-    first = _empty(await _ask(address, Create(), network))
+    first = _require_empty(await _ask(address, Create(), network))
     contacts: dict[str, str] = {}  # for each address, the entry of ``join`` that stands for it
     for contact in first.join:
         try:
@@ -86,7 +86,7 @@ async def _candidates(address: str, network: Network) -> list[Candidate]:
             raise _NoAnswer(f"cannot reach a node at {contact}: {describe_error(error)}", CONTACT_MUST_RUN) from None
     addresses = list(contacts)
     answers = await _ask_all(addresses, Create(), network)
-    others = [_empty(answer) for answer in answers if isinstance(answer, Candidate)]
+    others = [_require_empty(answer) for answer in answers if isinstance(answer, Candidate)]
     named = {candidate.address: candidate for candidate in (first, *others)}
     for contact, answer in zip(contacts.values(), answers, strict=True):
         # The name of a single node may also have an IPv6 address, say, at which that node does not listen.
@@ -113,7 +113,7 @@ async def _restored_elsewhere(named: dict[str, Candidate], asked: set[str], netw
         if silent := [caller for caller in node.restored_callers if caller not in found]:
             remedy = "Start it. To create a cluster without that data, restart the other nodes while it is stopped"
             raise _NoAnswer(f"{silent[0]} has restored data, but does not answer", remedy)
-    return [_empty(node) for node in found.values() if node.restored and node.address not in named]
+    return [_require_empty(node) for node in found.values() if node.restored and node.address not in named]
 
 
 async def _resolved(contacts: Iterable[str], network: Network) -> list[str]:
@@ -125,7 +125,7 @@ async def _resolved(contacts: Iterable[str], network: Network) -> list[str]:
     return addresses
 
 
-def _empty(candidate: Candidate) -> Candidate:
+def _require_empty(candidate: Candidate) -> Candidate:
     if candidate.refusal:
         raise InputError(f"no cluster was created, because {candidate.address} {candidate.refusal}")
     return candidate

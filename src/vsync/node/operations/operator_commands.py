@@ -77,7 +77,7 @@ async def waiting_to_restart(address: str, service: str, network: Network) -> Lo
         raise InputError(f"no member waits to restart {service!r}: {hint}")
     members = [Address.parse(member) for member in lobby["members"]]
     nodes = sorted(status["sites"][str(member.at)] for member in members)
-    latest, no_logs = await _logs(address, network)
+    latest, no_logs = await _nodes_with_and_without_logs(address, network)
     return Lobby(
         service,
         nodes,
@@ -107,7 +107,7 @@ async def force_restart(address: str, lobby: Lobby, network: Network) -> bool:
     return False
 
 
-async def _logs(address: str, network: Network) -> tuple[NodesByService, NodesByService]:
+async def _nodes_with_and_without_logs(address: str, network: Network) -> tuple[NodesByService, NodesByService]:
     """Return two mappings by service: the running nodes with its latest log, and the running nodes without a log."""
     answer = (await answer_of(address, network, Nodes())).answer
     return (answer and answer.latest_logs) or {}, (answer and answer.no_logs) or {}

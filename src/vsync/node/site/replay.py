@@ -25,7 +25,7 @@ from vsync.traces.ends import EarlyEnd
 from vsync.traces.format import GAP
 from vsync.types import Address
 
-_progress: Final = struct.Struct(">4x16sQQ").unpack_from
+_unpack_header: Final = struct.Struct(">4x16sQQ").unpack_from
 """Reads three fields from a datagram's header: its link, the number of its fragment, and what it acknowledges."""
 GAP_MS_MAX: Final = 1000
 """The longest time between two inputs of a running site, which sends heartbeats at least this often."""
@@ -104,7 +104,7 @@ class SiteReplay(SiteTrace):
             effects, error = [], raised
         for effect in effects:
             if type(effect) is SendDatagram:
-                link, number, acknowledged = _progress(effect.data)
+                link, number, acknowledged = _unpack_header(effect.data)
                 before = self._sent.get(link, (0, 0))
                 self._sent[link] = max(number, before[0]), max(acknowledged, before[1])
         if with_lines and entry.name != OUTGOING:
@@ -132,7 +132,7 @@ class SiteReplay(SiteTrace):
 
     def has_sent(self, datagram: bytes) -> bool:
         """Return whether the replay of this site has come far enough for the site to have sent ``datagram``."""
-        link, number, acknowledged = _progress(datagram)
+        link, number, acknowledged = _unpack_header(datagram)
         number_max, acknowledged_max = self._sent.get(link, (0, 0))
         return bool(number <= number_max and acknowledged <= acknowledged_max)
 

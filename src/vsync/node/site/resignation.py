@@ -31,14 +31,14 @@ async def until_released(who: Address, system: str, view: SiteView, peers: Peers
     peers.statuses.clear()
     with contextlib.suppress(TimeoutError):
         async with asyncio.timeout(SECONDS_MAX + lease_seconds):
-            while numbers := _counting_on(who, system, view, peers):
+            while numbers := _nodes_still_needing(who, system, view, peers):
                 for number in numbers:
                     peers.send(number, Status())
                 await asyncio.sleep(pause)
                 pause = min(2 * pause, POLL_SECONDS_MAX)
 
 
-def _counting_on(who: Address, system: str, view: SiteView, peers: Peers) -> list[int]:
+def _nodes_still_needing(who: Address, system: str, view: SiteView, peers: Peers) -> list[int]:
     hellos = {site: hello for site in view.voters if (hello := peers.heard.get(site.site))}
     ended = [site for site, hello in hellos.items() if is_witness(site, system, hello)]
     running = [

@@ -135,7 +135,7 @@ class Uploads:
     def offer(self, group: str, view: int, joiners: Iterable[Address]) -> None:
         """Let these joiners fetch the state of a group at this view."""
         for joiner in joiners:
-            upload = Upload(group, view, joiner, self._demanded)
+            upload = Upload(group, view, joiner, self._forward_demand)
             self._uploads[upload.key] = self._of_site[group, view, self._donor, joiner] = upload
 
     def are_owed(self) -> bool:
@@ -174,7 +174,7 @@ class Uploads:
             if (save.group, save.view, joiner) not in self._uploads:
                 self._demand(Demand(save.group, save.view, joiner, pieces=0))
 
-    def _demanded(self, demand: Demand) -> None:
+    def _forward_demand(self, demand: Demand) -> None:
         if not demand.pieces:
             del self._uploads[demand.group, demand.view, demand.joiner]
             del self._of_site[demand.group, demand.view, self._donor, demand.joiner]

@@ -31,7 +31,7 @@ def replacing(path: Path) -> Iterator[Path]:
     The temporary path is in a hidden directory beside ``path``. Such directories of killed processes are removed. A
     symbolic link is followed. Any ``OSError``, including one from the body, becomes a ``StorageError``.
     """
-    with _failures(path):
+    with _as_storage_errors(path):
         path = Path(os.path.realpath(path))
         with _workspace(path.parent, f".{path.name}.partial-") as folder:
             yield (partial := folder / path.name)
@@ -48,13 +48,13 @@ def new_directory(path: Path) -> Iterator[Path]:
     This yields a temporary directory. The ``with`` body creates and syncs files there, which are then moved to
     ``path``. Any ``OSError``, including one from the body, becomes a ``StorageError``.
     """
-    with _failures(path):
+    with _as_storage_errors(path):
         if not (real := Path(os.path.realpath(path))).exists():
             with _parents_of(real), replacing(path) as partial:
                 partial.mkdir(mode=0o700)
                 yield partial
         elif real.is_dir():
-            with directory_lock(real), _filling(real) as partial:
+            with directory_lock(real), _filling_in_place(real) as partial:
                 yield partial
         else:
             raise StorageError(f"{path} exists and is not an empty directory: name a new one")
@@ -75,7 +75,7 @@ def _parents_of(path: Path) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def _filling(directory: Path) -> Iterator[Path]:
+def _filling_in_place(directory: Path) -> Iterator[Path]:
     marker, moved = directory / RESTORING, []
     _check_empty(directory, was_killed=marker.exists())
     marker.mkdir(mode=0o700, exist_ok=True)
@@ -131,7 +131,7 @@ def _workspace(parent: Path, prefix: str) -> Iterator[Path]:
 
 
 @contextlib.contextmanager
-def _failures(path: Path) -> Iterator[None]:
+def _as_storage_errors(path: Path) -> Iterator[None]:
     try:
         yield
     except InUseError:

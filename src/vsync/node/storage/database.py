@@ -75,7 +75,7 @@ class Database:
         leak_on_fork(self)
         if disk := simulated_disk():
             disk.close_files_of_dead()
-        with _failures(path), contextlib.ExitStack() as opened:
+        with _as_storage_errors(path), contextlib.ExitStack() as opened:
             check_restore_finished(path.parent)
             _create(path)
             _make_private(path)
@@ -121,7 +121,7 @@ class Database:
         Unlike in ``transaction``, each statement is committed by itself. Raises ``StorageError`` if one fails.
         """
         self._check_owner()
-        with _failures(self.path):
+        with _as_storage_errors(self.path):
             yield self._connection
             self._record(progress_of(self._connection, self._schema.appended))
 
@@ -133,7 +133,7 @@ class Database:
         ``last_row`` is the rowid of the table's last row afterwards.
         """
         self._check_owner()
-        with _failures(self.path):
+        with _as_storage_errors(self.path):
             if disk := simulated_disk():
                 disk.check_room(self.path, sum(len(value) for value in values if isinstance(value, bytes)))
             self._connection.execute(statement, values)
@@ -160,7 +160,7 @@ class Database:
         reopening, until this method rewrites the companion file.
         """
         if self.may_be_short:
-            with _failures(self.path):
+            with _as_storage_errors(self.path):
                 record_progress(self._progress_file, self._progress)
                 if not _is_simulated():
                     os.fsync(self._progress_file.fileno())
@@ -218,12 +218,12 @@ def set_aside(path: Path) -> Path:
     The main file goes first. What a crash leaves behind is therefore damaged, too, and the next call moves it to the
     same name. Nothing is overwritten. Raises ``StorageError``.
     """
-    with _failures(path), write_lock(path) if path.exists() else contextlib.nullcontext():
+    with _as_storage_errors(path), write_lock(path) if path.exists() else contextlib.nullcontext():
         left = _suffixes_at(path)
-        number = next(each for each in count(1) if not _suffixes_at(_aside(path, each)))
-        if number > 1 and not {"", *_suffixes_at(_aside(path, number - 1))}.intersection(left):
+        number = next(each for each in count(1) if not _suffixes_at(_damaged_path(path, each)))
+        if number > 1 and not {"", *_suffixes_at(_damaged_path(path, number - 1))}.intersection(left):
             number -= 1
-        target = _aside(path, number)
+        target = _damaged_path(path, number)
         for suffix in left:
             companion(path, suffix).rename(companion(target, suffix))
             sync_directory(target.parent)
@@ -235,8 +235,8 @@ def was_set_aside(path: Path) -> bool:
 
     Raises ``StorageError`` if the directory cannot be read.
     """
-    first = _aside(path, 1)
-    with _failures(path):
+    first = _damaged_path(path, 1)
+    with _as_storage_errors(path):
         return first.parent.is_dir() and any(each.name.startswith(first.name) for each in first.parent.iterdir())
 
 
@@ -290,7 +290,7 @@ def _on_simulated_disk(path: Path, sql: sqlite3.Connection) -> contextlib.Abstra
 
 
 @contextlib.contextmanager
-def _failures(path: Path) -> Iterator[None]:
+def _as_storage_errors(path: Path) -> Iterator[None]:
     try:
         yield
     except (sqlite3.Error, OSError, OverflowError) as error:
@@ -336,7 +336,7 @@ def _lack_of_space(path: Path, error: Exception) -> Exception | None:
     return None
 
 
-def _aside(path: Path, number: int) -> Path:
+def _damaged_path(path: Path, number: int) -> Path:
     return companion(path, ".damaged" if number == 1 else f".damaged-{number}")
 
 

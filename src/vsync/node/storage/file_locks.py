@@ -92,7 +92,7 @@ def sqlite_read_lock(database: Path) -> Iterator[IO[bytes]]:
     ``write_lock`` uses this instead of ``read_lock``.
     """
     with database.open("rb", buffering=0) as file:
-        with _conflicts():
+        with _raising_if_in_use():
             if sys.platform == "win32":
                 import msvcrt
 
@@ -140,7 +140,7 @@ def _flock(path: Path, flags: int, *, shared: bool) -> Iterator[None]:
         yield
         return
     with contextlib.closing(PrivateDescriptor(path, flags)) as descriptor:
-        with _conflicts():
+        with _raising_if_in_use():
             fcntl.flock(descriptor, (fcntl.LOCK_SH if shared else fcntl.LOCK_EX) | fcntl.LOCK_NB)
         try:
             yield
@@ -150,7 +150,7 @@ def _flock(path: Path, flags: int, *, shared: bool) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def _conflicts() -> Iterator[None]:
+def _raising_if_in_use() -> Iterator[None]:
     try:
         yield
     except (BlockingIOError, PermissionError):

@@ -76,7 +76,7 @@ class Absences:
         """Store at once which non-voters have a log or are stopping, since this node may be the next to stop."""
         heard = self._peers.heard
         self._store(
-            (node, self._announced(node, heard[node.number]))
+            (node, self._announced_presence(node, heard[node.number]))
             for node in self._non_voters()
             if node.number in heard and (heard[node.number].logs or _is_stopping(heard[node.number]))
         )
@@ -85,7 +85,7 @@ class Absences:
         """Store which non-voters have entered or left the view. Called once a second."""
         if services and services.driver.is_active:  # otherwise its view may be outdated
             in_view = nodes_in(services.driver.site.agreed_view())
-            self._store((node, self._observed(node, services, in_view)) for node in self._non_voters())
+            self._store((node, self._observed_presence(node, services, in_view)) for node in self._non_voters())
 
     def dispensable(self, in_view: Collection[int]) -> ListedNode | None:
         """Return the non-voter to drop from a full list of nodes, or None if none may be dropped.
@@ -95,7 +95,7 @@ class Absences:
         """
         now, candidates = self._now(), []
         for node in self._non_voters():
-            known = self._known(node)
+            known = self._stored_presence(node)
             if not known or known.has_log or node.number in in_view or node.number in self._peers.heard:
                 continue
             if REMOVED_NODE + node.address in self._watermarks.values:
@@ -104,23 +104,23 @@ class Absences:
                 candidates.append((known.needs_operator, known.since, node))
         return min(candidates)[-1] if candidates else None
 
-    def _observed(self, node: ListedNode, services: SiteServices, in_view: Collection[int]) -> Presence | None:
+    def _observed_presence(self, node: ListedNode, services: SiteServices, in_view: Collection[int]) -> Presence | None:
         """Return a non-voter's ``Presence`` as this site sees it now, or None if that is unchanged or unknown."""
-        hello, known, reports = self._peers.last.get(node.number), self._known(node), services.view_raises
+        hello, known, reports = self._peers.last.get(node.number), self._stored_presence(node), services.view_raises
         if any(node.address in report.holders for report in reports.values()):
             return Presence(_entry_of(node), has_log=True)
         if node.number in in_view:
-            return self._announced(node, hello) if hello else None
+            return self._announced_presence(node, hello) if hello else None
         if known:
             return known._replace(state=GONE) if known.state == RUNNING else None
         if hello:
-            return self._announced(node, hello)._replace(state=GONE)
+            return self._announced_presence(node, hello)._replace(state=GONE)
         # It has not run since presences are stored. Then only a service can tell that it does not count on it.
         if all(name in reports and reports[name].holders for name in logged_services(self._watermarks.values)):
             return Presence(_entry_of(node), state=GONE)
         return None
 
-    def _announced(self, node: ListedNode, hello: Hello) -> Presence:
+    def _announced_presence(self, node: ListedNode, hello: Hello) -> Presence:
         return Presence(
             _entry_of(node),
             has_log=bool(hello.logs),
@@ -131,7 +131,7 @@ class Absences:
         """Raise the watermarks of the nodes whose presence has changed, in one write."""
         values = {}
         for node, presence in news:
-            known = self._known(node) if presence else None
+            known = self._stored_presence(node) if presence else None
             if not presence or (known and (known.has_log or known == presence._replace(since=known.since))):
                 continue
             since = max(self._now(), known.since + 1 if known else 0)  # it must win, even if this clock is behind
@@ -139,7 +139,7 @@ class Absences:
         if values:
             self._watermarks.adopt(values, {})
 
-    def _known(self, node: ListedNode) -> Presence | None:
+    def _stored_presence(self, node: ListedNode) -> Presence | None:
         value = self._watermarks.values.get(f"{NON_VOTER}{node.number}", 0)
         presence = Presence.unpacked(value)
         return presence if value and presence.entry == _entry_of(node) else None

@@ -42,7 +42,9 @@ class NodeSickness:
         self._node, self._peers, self._storage = node, peers, storage
         self._machine = SicknessMachine(Lag(node.patience_seconds, node.settings.lease_seconds, tick_seconds=1))
         self._stays_out = False
-        self._shown: dict[str, str] = {}  # by service: why the local member was sick when the node last had a lease
+        self._last_causes: dict[
+            str, str
+        ] = {}  # by service: why the local member was sick when the node last had a lease
 
     def tick(self, driver: Driver | None) -> None:
         """Measure the disk, and renew ``announced``. Called once a second. Raises ``StorageError``."""
@@ -55,11 +57,11 @@ class NodeSickness:
             address = self._peers.roster.address_of(self._peers.roster.number)
             sick = [each for prefix in (SICK, LAGGING) for each in shown_sick(driver, prefix) if each.node == address]
             # The others find out when a member has stopped flapping, and its node does not.
-            self._shown = {each.service: each.cause for each in sick if each.cause != "flapping"}
+            self._last_causes = {each.service: each.cause for each in sick if each.cause != "flapping"}
             self.announced = ()
         else:
             slow = dict.fromkeys(self._peers.hello.logs, "slow_disk") if self.waits_for() else {}
-            self.announced = tuple(sorted((self._shown | slow).items()))
+            self.announced = tuple(sorted((self._last_causes | slow).items()))
 
     def must_leave(self) -> bool:
         """Return whether this node must end its site, because its disk is slow and the other nodes can do without it.
@@ -80,7 +82,7 @@ class NodeSickness:
 
         This keeps the node out of the view, because no site admits a node that cannot reach it.
         """
-        self._stays_out = self._examine()
+        self._stays_out = self._must_stay_out()
         return tuple(sorted(self._peers.others)) if self._stays_out else ()
 
     def waits_for(self) -> str:
@@ -97,7 +99,7 @@ class NodeSickness:
     def _is_slow(self) -> bool:
         return self._storage.recent_write_seconds >= self._machine.lag.slow_seconds
 
-    def _examine(self) -> bool:
+    def _must_stay_out(self) -> bool:
         """Return whether this node must stay out of the view because its disk is slow, or has been recently.
 
         If the node has just dropped out with a slow disk, this also records the departure, which lengthens later waits.
