@@ -1,17 +1,36 @@
 """Durability: members log their updates, a service restarts after all its members have failed, and backups are made.
 
-This package has the procedures. The state machine that takes their decisions is ``vsync.node.durability``, and the
-formats of the files are in ``vsync.tools.logs``. What is logged are the replicated items of a service, and so its maps,
-queues, counters, boards, stores and schedules; and its configurations. Restarting the cluster of nodes itself is the
-job of ``vsync.node.lifecycle``.
+This package does the I/O. The state machine that makes the decisions is ``vsync.node.durability``, and the formats of
+the files are in ``vsync.tools.logs``. A log contains a service's replicated items, and so its maps, queues, counters,
+boards, stores and schedules. It also contains the service's configurations. Restarting the cluster of nodes itself is
+the job of ``vsync.node.lifecycle``.
 
 ``Recovery`` wraps the join of a service. If the group is running, the member joins it, gets the state, and replaces its
-log with a checkpoint of that. If not, it waits in a *lobby*, a group in which the waiting members show each other how
+log with a checkpoint of that state. Otherwise it waits in a *lobby*, a group in which the waiting members compare how
 far their logs go. One of them reloads its log and creates the group, and the others join. From then on each member
-writes updates in batches, and lets its replies go only after the write. Begin with ``Recovery._serving``.
+writes updates in batches, and sends its replies only after the write. Begin with ``Recovery._serving``.
 
-- ``recovery``: ``Recovery`` and ``force_recovery``: replaying a log, and what happens to a member whose log is
-  damaged, or is ahead of the group.
+These terms recur:
+
+- A ``Mark`` is the position of a log or a replica: how often the service has started, the view, and the number of
+  updates.
+- The *holders* are the nodes that have a copy of the service's log. Quorums are counted among them.
+- A view is *covered* when it includes at least half of the holders, all its members have logged it, and the service's
+  watermark has been raised to it. Updates are acknowledged only in a covered view.
+- A checkpoint is *staged* while it is being written beside the log that it will replace. It consists of *chunks*.
+- A member is *sick* if its disk is slow or full, if it hangs, or if it is *flapping* (restarting again and again). It
+  then stays out of the service until it has been healthy for a *probation*.
+- A member *vouches* by confirming that it is healthy, so that a sick member can safely leave.
+- The *headroom* is the disk space that remains after each log has reserved room for its next checkpoint. When none is
+  left, a member raises the *space alarm*, and the service refuses updates that add data.
+- A *tool* is a map, queue or similar part of a service. In a rolling upgrade, a new tool is *pending* until all members
+  have it, and is then *enabled*.
+- An item is *retained* if the log has its data, but the running program has no tool for it.
+
+The modules are:
+
+- ``recovery``: ``Recovery`` and ``force_recovery``: replaying a log, and what happens to a member whose log is damaged,
+  or is ahead of the group.
 - ``health``: a member that is slow, hung or flapping leaves and returns, by ``vsync.node.durability.sickness``.
 - ``waiting_clients``: the clients at a flapping node share its probation.
 - ``status_groups``: the groups by which the nodes' status shows a sick member, a full disk or too few members.
@@ -31,9 +50,9 @@ writes updates in batches, and lets its replies go only after the write. Begin w
   moves the fencing tokens ahead.
 
 A member applies an update before it has logged it, but must not reply that early. Otherwise all members could reply,
-and lose power before their writes are done: the caller was told of an update that no log has.
+and lose power before their writes are done. The caller would then have an acknowledgement of an update that no log has.
 
-A joiner writes nothing until an older member has logged a view that includes it. Suppose that a runs alone, b joins,
-and a fails before it has logged that view. Then b would go on logging updates, while the log of a says that a was the
-last member. After b has failed too, that log would give a no reason to wait for b.
+A joiner writes nothing until an older member has logged a view that includes it. Suppose that A runs alone, B joins,
+and A fails before it has logged that view. Then B would continue to log updates, while A's log says that A was the last
+member. After B has failed too, that log would give A no reason to wait for B.
 """

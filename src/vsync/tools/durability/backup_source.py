@@ -1,7 +1,8 @@
-"""A member's part in a backup: it takes a checkpoint, and hands that out piece by piece.
+"""A member's part in a backup: it takes a checkpoint, and hands it out piece by piece.
 
-The checkpoint waits in a file without a name, so that a slow backup holds up neither the service nor its log, and a
-crash leaves nothing behind. It borrows the room that the log keeps for its next checkpoint (``log_space``).
+The checkpoint is stored in an anonymous temporary file. So a slow backup holds up neither the service nor its log, and
+a crash leaves nothing behind. The file borrows the disk space that is reserved for the log's next checkpoint
+(``log_space``).
 
 Spec: Recovery (CopyLog).
 """
@@ -33,12 +34,15 @@ from vsync.types import Address
 BEGIN, FETCH = OWN + "begin backup", OWN + "fetch backup"
 PIECE_BYTES: Final = 1 << 18
 CHECKPOINTS_MAX: Final = 2
-"""How many checkpoints a member keeps for backups. Another one replaces the oldest, whose backup fails."""
+"""How many checkpoints a member keeps for backups in progress. A further one evicts the oldest, whose backup fails."""
 IDLE_SECONDS: Final = 30
 
 
 class Order(Struct, frozen=True):
-    """Asks one ``member`` for a checkpoint, with the credentials of its group; or for the piece at an ``offset``."""
+    """A backup's request to one ``member``: either to take a checkpoint, or to send the piece of it at ``offset``.
+
+    The first request must have the ``credentials`` that the service requires of a joiner.
+    """
 
     member: Address
     credentials: str = ""
@@ -46,14 +50,17 @@ class Order(Struct, frozen=True):
 
 
 class Taken(Struct, frozen=True):
-    """A checkpoint has this many bytes, and includes this many updates."""
+    """A member's reply that it has taken a checkpoint for a backup: the size in bytes, and the number of updates."""
 
     size: int
     updates: int
 
 
 class BackupSource:
-    """Serves the backups of a logged service. Its checkpoints wait in this directory."""
+    """Takes checkpoints of one member's state for backups, and sends them to the caller in pieces.
+
+    The checkpoints are stored in temporary files in ``directory``.
+    """
 
     def __init__(self, writer: LogWriter, directory: Path) -> None:
         self._service = writer.service
@@ -68,7 +75,10 @@ class BackupSource:
 
     @contextlib.contextmanager
     def serving(self) -> Iterator[None]:
-        """Serve backups during the block, in which the member has the state of its group."""
+        """Accept backup requests during the ``with`` block.
+
+        Enter it only once the member has the state of its group.
+        """
         self._is_serving = True
         try:
             yield
@@ -96,7 +106,11 @@ class BackupSource:
         return Taken(file.tell(), updates)
 
     def _check(self, request: Request[Order]) -> None:
-        """A backup is given only to a process that could join the service, and whose requests it would accept."""
+        """Raise ``Refused`` unless the sender of ``request`` may take a backup, and this member has finished joining.
+
+        The sender must have the credentials to join the service, and its request must pass the service's access
+        filters.
+        """
         service = self._service
         if not self._is_serving:
             raise Refused("this member is still joining")
@@ -106,9 +120,9 @@ class BackupSource:
             raise Refused("a filter of the service refused the request")
 
     async def _write_checkpoint(self, file: IO[bytes]) -> int:
-        """Write the replicas as they are between two events, and return the number of their updates.
+        """Write a consistent checkpoint of all items to ``file``, and return how many updates it includes.
 
-        The service gets no events while chunks are taken, unless they are those of a ``Snapshot``.
+        The service handles no events while an item is being saved, unless the item returns a ``Snapshot``.
         """
         service, records, taken = self._service, RecordWriter(file), []
         snapshots: dict[str, AsyncIterator[bytes]] = {}
@@ -142,13 +156,18 @@ class BackupSource:
         return mark.updates
 
     def _check_room(self, file: IO[bytes]) -> None:
-        """Fail the backup before it fills the disk, which would fail the member."""
+        """Raise ``Refused`` if the backup's temporary ``file`` is about to fill the disk, which would make the member
+        fail.
+        """
         self._space.note_backup(file, size := file.tell())
         if not sampled("backup has room", lambda: has_room_to_stage(*disk_space(self.directory), size), True):
             raise Refused(f"the disk of {self.directory} has no room for a copy of the data: free or enlarge it")
 
     def _fetch(self, request: Request[Order]) -> bytes | None:
-        """Return a piece. The empty one at the end releases the checkpoint."""
+        """Return the requested piece of the caller's checkpoint.
+
+        An empty piece signals the end, and frees the checkpoint.
+        """
         if request.body.member != self._service.me:
             return None
         if request.sender not in self._waiting:

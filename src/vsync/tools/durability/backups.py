@@ -1,6 +1,6 @@
 """Backups of a running cluster: a process collects a checkpoint of each logged service, and then the watermarks.
 
-An update is acknowledged only when all members have applied it. So a checkpoint of any member that is taken after the
+An update is acknowledged only when all members have applied it. So any member's checkpoint that is taken after the
 backup began, under a lease, has every update that was acknowledged before.
 
 Spec: Recovery (CopyLog), Watermarks (CoveredInv).
@@ -43,7 +43,7 @@ from vsync.tools.rpc.replies import CallFailed, Unanswered
 from vsync.types import Address
 
 ATTEMPTS: Final = 5
-"""How often a backup asks a member of a service for its checkpoint; each time it asks the next one."""
+"""How many times a backup tries to get a service's checkpoint. Each attempt asks the next member."""
 STALLED_SECONDS: Final = 10
 """A backup fails when its node has had no majority for so long."""
 
@@ -54,7 +54,7 @@ class Contents:
 
     Attributes:
         services: For each logged service, the number of updates that its state includes.
-        watermarks: The watermarks, by name. That of the fencing tokens is ``"tokens"``.
+        watermarks: The watermarks, by name. The watermark of the fencing tokens is named ``"tokens"``.
         unlogged: The groups that a backup has left out, because they are not known to be logged.
     """
 
@@ -101,7 +101,7 @@ async def backup(
 async def backup_through(
     address: str, network: Network, path: Path, without: Collection[str] = (), credentials: str = ""
 ) -> Contents:
-    """The same as ``backup``, with a process that runs at the node with this address."""
+    """Write a backup to ``path``, as ``backup`` does, by attaching a process to the node at ``address``."""
     async with _target(path) as file:
         status = await status_of(address, network)
         if not status["sites"]:
@@ -166,10 +166,10 @@ async def _fail_when_stalled(node: Node) -> None:
 async def _write(node: Node, file: IO[bytes], without: set[str], credentials: str) -> Contents:
     process = await node._sending_process()
     await process.confirm()
-    status = node.status()  # that of a daemon may be a little old, so it only supplies names
+    status = node.status()  # a daemon's status may be slightly stale, so it only supplies names
     names = {TOKENS, *status["watermarks"], *(VIEW + group for group in status["groups"])}
     known = [name for name in sorted(names) if (await process.raise_watermark(name, 0)).value]
-    # Of a service that its backup has left out, a restored cluster knows only the starts.
+    # If a cluster was restored from a backup without some service, it has only that service's watermark of starts.
     if unknown := sorted(name for name in without if VIEW + name not in known and STARTS + name not in known):
         raise Refused(f"there is no logged service {unknown[0]!r} to leave out: check the name")
     file.write(HEADER)
@@ -195,7 +195,10 @@ async def _write(node: Node, file: IO[bytes], without: set[str], credentials: st
 
 
 async def _copy_service(node: Node, caller: Caller, name: str, credentials: str, file: IO[bytes]) -> int:
-    """Append the checkpoint of one member, preferably of this node; return the number of its updates."""
+    """Append a checkpoint of the service ``name`` to the backup ``file``, and return how many updates it includes.
+
+    This prefers a member at this node, and tries other members if that fails. Raises ``Refused`` if all attempts fail.
+    """
     start, reason = file.tell(), ""
     for attempt in range(ATTEMPTS):
         members = sorted(await node.lookup(name), key=lambda member: member.site != node.number)

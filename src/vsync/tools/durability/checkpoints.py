@@ -1,14 +1,15 @@
-"""What each write of a log consists of: the updates since the last write, or a checkpoint that replaces the log.
+"""Decides what each write to a log contains: the updates since the last write, or a checkpoint that replaces the log.
 
-A checkpoint is staged beside the log, in parts, between the other writes. The updates since it was taken are staged
-after it, and one write then replaces the log with both. A joiner's first write is such a replacement; what it has
-prefetched is staged before it joins.
+A checkpoint is *staged*: it is written beside the log in parts, between the other writes. The updates since it was
+taken are staged after it, and one write then replaces the log with both. A joiner's first write is such a replacement.
+Any state that the joiner has prefetched is staged before it joins.
 
-A checkpoint that does not fit on the disk is given up, and the log goes on growing. If it was the first, the member
-reuses the log with which it came (``log_reuse``). The member that restarts a group from a large log always does that.
+A checkpoint that does not fit on the disk is abandoned, and the log continues to grow. If that happens to a member's
+first checkpoint, the member reuses its existing log (``log_reuse``). A member that restarts a group from a large log
+always reuses that log.
 
-The writer decides when to write, and with which mark. It calls ``reset`` before a join, ``add`` for each update, and
-``next_write`` if ``may_write``. ``keep_compacting`` runs beside it.
+The ``LogWriter`` decides when to write, and with which log position. It calls ``reset`` before a join, ``add`` for each
+update, and ``next_write`` if ``may_write`` allows it. ``keep_compacting`` runs in a task of its own.
 """
 
 from __future__ import annotations
@@ -31,17 +32,20 @@ from vsync.tools.rpc.envelopes import ENTRIES
 from vsync.tools.rpc.replies import ALL, CallFailed
 
 CHANGE_BYTES: Final = 32
-"""What an update counts towards the size of the log besides its own bytes."""
+"""The overhead that is counted towards the size of the log for each update, in addition to the update's own bytes."""
 LARGE_BYTES: Final = 1 << 21
 BYTES_PER_SECOND: Final = 1 << 20
-"""How much is written on average for checkpoints that the size of the log does not call for."""
+"""The average write rate of the periodic checkpoints, which are taken although the log has not grown too long."""
 POSTPONEMENTS_MAX: Final = 9
 COVERED_SECONDS: Final = 0.5
-"""How often a member that has continued its log asks whether the group has covered a view."""
+"""How often a member that has reused its old log checks whether a quorum has logged a later view."""
 
 
 class Checkpoints:
-    """The content of a member's next write. ``on_staged`` is called when a checkpoint waits for a write."""
+    """Collects a member's updates for the next write to its log, and prepares checkpoints that replace the log.
+
+    ``on_staged`` is called when a checkpoint is ready, and needs only one more write to replace the log.
+    """
 
     _file: LogFile
 
@@ -56,16 +60,19 @@ class Checkpoints:
 
     def _clear(self) -> None:
         self._changes: list[Record] = []  # for the next write
-        self._tail: list[Record] | None = None  # those after the checkpoint in progress that are not staged yet
+        # The updates that came after the checkpoint in progress was taken, and are not staged yet.
+        self._tail: list[Record] | None = None
         self._staged: Staging | None = None  # a checkpoint that the next write puts in the place of the log
         self._prefetched: Staging | None = None  # the beginning of a joiner's first checkpoint
         self._failed_bytes = 0  # the size at which the last checkpoint was given up for lack of room; else 0
-        self._taken = self._replaced = self._outdated = 0  # checkpoints; the last of an earlier era
+        # Checkpoints are numbered. These are the last one taken, the last one that has replaced the log, and the last
+        # one that was taken before a call of ``outdate``.
+        self._taken = self._replaced = self._outdated = 0
         self._logged_bytes = self._checkpoint_bytes = self._snapshot_bytes = 0
         self._is_long, self._is_replaced = asyncio.Event(), asyncio.Event()
 
     def reset(self, file: LogFile) -> None:
-        """Prepare for a join."""
+        """Discard all unwritten updates and checkpoints, and use ``file`` from now on. Call this before each join."""
 
         def begin_staging() -> None:
             self._prefetched, self._failed_bytes = Staging(file), 0
@@ -77,7 +84,7 @@ class Checkpoints:
         self._member.states.prefetch.on_begin = begin_staging
 
     def add(self, item: str, changes: list[bytes]) -> None:
-        """Note an update that the replicas have applied."""
+        """Queue ``changes``, which this member has just applied to ``item``, for the next write to the log."""
         if not self._member.is_logged:
             self._prefetched = None
             return
@@ -91,12 +98,15 @@ class Checkpoints:
             space.wake()
 
     def outdate(self) -> None:
-        """The replicas have changed in a way that no update describes, so the next write has to be a checkpoint."""
+        """Require the next write to be a new checkpoint, because the state has changed without an update to log.
+
+        For example, the beginning of an era changes the state in that way.
+        """
         self._outdated, self._prefetched = self._taken, None
         self._is_long.set()
 
     async def compact(self) -> None:
-        """Wait until a checkpoint that is taken after this call has replaced the log."""
+        """Request a new checkpoint, and wait until it has replaced the log."""
         taken = self._taken
         self._is_long.set()
         await self._member.until_even_if_away(lambda: self._replaced > taken)
@@ -105,18 +115,26 @@ class Checkpoints:
 
     @property
     def is_staged(self) -> bool:
-        """Whether a checkpoint waits for a write, which is then needed even if the mark has not changed."""
+        """Whether a checkpoint is ready to replace the log. If so, a write is due even if there is no new update."""
         return self._staged is not None
 
     def may_write(self) -> bool:
-        """Whether a write can bring the log up to the replicas. If not, ``on_staged`` is called when one can."""
+        """Return whether the log can be written now.
+
+        The result is False while the log needs a new checkpoint that is not ready yet, as after a join. ``on_staged``
+        is called when that checkpoint is ready.
+        """
         if self._staged and self._taken == self._outdated:
             self._staged = None
             self._is_replaced.set()
         return self.is_staged or self._replaced > self._outdated
 
     def next_write(self) -> Callable[[Mark], Awaitable[None]]:
-        """Take all updates so far. The result writes them with their mark, atomically; later ones are not included."""
+        """Take the updates collected so far, and return an async function that writes them to the log atomically.
+
+        The function takes the log position to store with them. If a checkpoint is ready, the same write replaces the
+        log with it. Updates that arrive after this call belong to the next write.
+        """
         changes, self._changes = self._changes, []
         staged, self._staged = self._staged, None
         if staged:
@@ -126,7 +144,8 @@ class Checkpoints:
     async def _write(self, staged: Staging | None, changes: list[Record], added: int, mark: Mark) -> None:
         if staged:
             await staged.commit(mark, changes)
-            # The member serves after its first write. If it did so before its alarm, each restart would add data.
+            # The member begins to serve after its first write, so it must check the disk first. If it served before
+            # raising a space alarm that is due, each restart would let more data in.
             await self.space.has_looked.wait()
             self._replaced = self._taken
             self._is_replaced.set()
@@ -139,7 +158,9 @@ class Checkpoints:
     # -- Checkpoints ----------------------------------------------------------------------------
 
     async def keep_compacting(self) -> None:
-        """Stage the first write, and then a checkpoint whenever one is due."""
+        """Prepare the member's first write to its log, and then replace the log with a checkpoint whenever one is
+        due.
+        """
         await self._member.until_even_if_away(lambda: self._member.is_logged)
         async with in_background(self.space.keep_watching):
             await self._write_first()
@@ -154,8 +175,8 @@ class Checkpoints:
 
     async def _replace_log(self, staging: Staging) -> None:
         if staging.size > PART_BYTES:
-            # A checkpoint hides its updates from the comparison in ``log_reuse``, so it must have none that only this
-            # member has got. Each member answers this request after it has applied them.
+            # ``log_reuse`` cannot compare the updates inside a checkpoint, so a large one must not contain an update
+            # that only this member has. Each member answers this request after it has applied those updates.
             with contextlib.suppress(CallFailed):
                 await self._member.caller.ask(self._member.watch, ENTRIES, None, "cbcast", ALL)
         is_continued = isinstance(staging, Extension) and self._member.group.brought_state
@@ -173,9 +194,11 @@ class Checkpoints:
         )
 
     async def _until_due(self) -> None:
-        """Deletions are small, so a large state that has changed gets a checkpoint now and then: it may be gone.
+        """Wait until the next checkpoint is due.
 
-        One that pauses the service waits for an interval without updates, though not for ever.
+        That is normally when the log has grown too long. A large state that has changed also gets a checkpoint
+        periodically, because a few small deletions may have removed most of it. If such a checkpoint would pause the
+        service, it is postponed until an interval without updates, at most ``POSTPONEMENTS_MAX`` times.
         """
         size = self._checkpoint_bytes
         seconds = max(60, size / BYTES_PER_SECOND) if size > LARGE_BYTES else None
@@ -191,14 +214,16 @@ class Checkpoints:
                 return
 
     async def _stage_checkpoint(self) -> Staging | None:
-        """Stage a checkpoint of all items; or return None if it does not fit."""
+        """Write a checkpoint of all items beside the log, ready to replace it. Return None if the disk has no room."""
         return await self._stage(Staging(self._file), (), [])
 
     async def _stage(self, staging: Staging, kept: Collection[str], rest: list[Record]) -> Staging | None:
-        """Complete the successor of the log; or return None if it does not fit.
+        """Finish ``staging``, the replacement for the log, and return it. Return None if the disk has no room for it.
 
-        It has the ``kept`` items already. With the ``rest``, they are as they were when this member joined. The others
-        get a checkpoint. The service gets no events while chunks are taken, unless they are those of a ``Snapshot``.
+        ``kept`` names the items that ``staging`` already contains. ``rest`` has the changes that bring those items up
+        to the moment at which this member joined. Every other item gets a new checkpoint.
+
+        The service handles no events while an item is being saved, unless the item returns a ``Snapshot``.
         """
         snapshots: dict[str, AsyncIterator[bytes]] = {}
 
@@ -208,7 +233,8 @@ class Checkpoints:
             self._tail = rest + [(what, name, some.copy()) for what, name, some in self._changes if name in kept]
             others = {name: item for name, item in self._member.states.replicas_in_use.items() if name not in kept}
             if kept and (others or not isinstance(staging, Extension)):
-                # The changes so far are not the group's in their order, so the tail of the log begins after them.
+                # The changes so far are not the group's updates in their order. This empty record of chunks keeps
+                # ``LogFile.tail`` from returning them.
                 self._tail.append((CHUNKS, next(iter(kept)), []))
             began = asyncio.get_running_loop().time()
             for name, item in others.items():
@@ -246,7 +272,12 @@ class Checkpoints:
     # -- The first write ------------------------------------------------------------------------
 
     async def _write_first(self) -> None:
-        """Bring the log with which this member came up to the group: by a checkpoint, or else in place."""
+        """Make this member's old log match the state of the group that it has just joined or restarted.
+
+        Normally a new checkpoint replaces the log. The old log is extended in place if this member has restarted the
+        group from a large log. If the disk has no room for a second copy, the old log is deleted first if that is safe,
+        and is otherwise extended in place.
+        """
         log, staging = self._file.summary, None
         self.space.compaction_begins()
         if self._member.group.brought_state and log.chunk_bytes + log.change_bytes > LARGE_BYTES:
@@ -270,7 +301,7 @@ class Checkpoints:
             self.space.compaction_ends(is_compacted=True)
 
     async def _continue(self, log: Summary) -> Staging | None:
-        """Stage what the log lacks of the state of the group; or return None if it cannot be continued."""
+        """Prepare to extend the old log with what it lacks of the group's state. Return None if that is impossible."""
         joined_at = self._machine.replica.updates - sum(len(changes) for _, _, changes in self._changes)
         if not (plan := await self._reuse.plan(log, joined_at)):
             return None
@@ -278,12 +309,16 @@ class Checkpoints:
         self._prefetched = self._member.states.prefetch.on_record = None
         rest = records_of(change for change in plan.changes if change[0] in log.items)
         staging = await self._stage(Extension(self._file, plan.cut), log.items, rest)
-        if self._machine.replica.era != log.mark.era:  # one has begun meanwhile, which no update in the log would show
+        if self._machine.replica.era != log.mark.era:  # an era has begun meanwhile, which no logged update would show
             self.outdate()
         return staging
 
     async def _write_extension(self, staging: Extension, log: Summary) -> None:
-        """The log stays as it is until a view is covered, since joiners without room may need its last updates."""
+        """Extend the old log in place, and then wait until it may be compacted.
+
+        The log must not be compacted before a quorum has logged a later view, because joiners that are short of disk
+        space may need to fetch its last updates.
+        """
         self._checkpoint_bytes += log.chunk_bytes
         self._logged_bytes += log.change_bytes
         self.space.begin(log.chunk_bytes + log.change_bytes + staging.total_bytes, log.change_bytes)
@@ -301,7 +336,11 @@ class Checkpoints:
                 await self._give_up(staging)
 
     def _take_prefetched(self) -> tuple[Staging, Collection[str], list[Record]]:
-        """Return the staged copies if all have become replicas, their names, and their changes up to the join."""
+        """Return the part of the first checkpoint that this joiner has written while it prefetched the state.
+
+        The result is the unfinished checkpoint, the names of the items in it, and the changes that bring those items up
+        to the join. If any prefetched item was not used in the end, all three are empty.
+        """
         staging, self._prefetched, replicas = self._prefetched, None, self._member.states.replicas
         rests = {name: each.copy.rest for name, each in replicas.items() if each.copy and each.copy.rest is not None}
         self._member.states.prefetch.on_record = None

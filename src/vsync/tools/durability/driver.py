@@ -1,4 +1,4 @@
-"""What connects the state machine of a member to its node: the list of nodes, the watermarks, and recorded steps.
+"""Connects a member's ``DurabilityMachine`` to its node: the list of nodes, the watermarks, and the step recorder.
 
 Spec: Durability.
 """
@@ -19,19 +19,19 @@ from vsync.types import Address
 
 
 class MachineDriver:
-    """Gathers the inputs of a service's ``machine``, and carries out its effects.
+    """Supplies the inputs of a member's ``DurabilityMachine``, and carries out the machine's effects.
 
-    ``named`` are the only nodes that may have a member; if it is empty, any node may.
+    ``named`` lists the only nodes that may have a member of the service. If it is empty, any node may.
     """
 
     def __init__(self, service: Service, named: Sequence[str]) -> None:
         self._node, self._name = service.node, service.name
         self._named = frozenset(named)
-        site = Address.of_site(self._node.number or 1)  # a recorded step is told from others by its node's address
+        site = Address.of_site(self._node.number or 1)  # identifies this node's steps in a recording
         self.machine = DurabilityMachine(site, self._name, recording=self._node._step_recorder is not None)
 
     def listing(self) -> Listing:
-        """Return the list of nodes, as this process knows it now."""
+        """Return the cluster's nodes and their roles, as this process knows them now."""
         status = self._node._about.status
         roles = {each["address"]: each["role"] for each in status.get("nodes", ())}
         return Listing(
@@ -55,7 +55,10 @@ class MachineDriver:
         )
 
     def record(self, effects: Iterable[Effect]) -> None:
-        """Record the step of an action that has no other effect."""
+        """Pass the steps that the state machine has taken to the node's step recorder.
+
+        ``effects`` must contain only such steps. Use ``carry_out`` for an action that also raises a watermark.
+        """
         for step in effects:
             assert isinstance(step, ActionTaken)
             assert self._node._step_recorder
@@ -63,9 +66,11 @@ class MachineDriver:
             contextvars.Context().run(self._node._step_recorder.record_step, step)
 
     async def carry_out(self, effects: Iterable[Effect], process: Process, holders: Iterable[str] = ()) -> None:
-        """Carry out the effects of an action, each after the one before is complete.
+        """Carry out the effects of an action of the state machine, one after another: raise watermarks and record
+        steps.
 
-        The node is told of the ``holders`` of a view, so that an operator can see whether enough of them have the log.
+        ``holders`` are the nodes that have a copy of the log. They are stored with the watermark of a view, so that an
+        operator can see whether enough of them are up to date.
         """
         for effect in effects:
             match effect:

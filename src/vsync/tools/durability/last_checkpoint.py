@@ -1,11 +1,10 @@
-"""The checkpoint of a member that stops cleanly.
+"""The checkpoint that a member takes when it stops cleanly.
 
 A restart applies the logged updates again, and the next release of the application may compute something else from
-them. So a member that stops replaces them by their result.
+them. So a member that stops replaces the updates in its log with their result.
 
 It does so after it has left the group. It then holds up nobody, and needs no majority, which the last member of a
-cluster that is being stopped does not have. The log keeps its position and its meaning, so the specification has no
-step for this.
+stopping cluster does not have. The log keeps its position and its meaning, so the specification has no step for this.
 """
 
 from __future__ import annotations
@@ -33,8 +32,12 @@ STOP_SECONDS: Final = 10
 
 @contextlib.asynccontextmanager
 async def checkpoint_at_stop(writer: LogWriter, file: LogFile) -> AsyncIterator[None]:
-    """Compact the log after the block, in which the member joins and leaves, unless that ends with an error."""
-    writer.written = None  # that was in an earlier membership
+    """Replace the log with a checkpoint when the ``async with`` body, in which the member joins and leaves, has ended.
+
+    A cancellation, ``KeyboardInterrupt`` or ``SystemExit`` counts as a clean stop. After any other error, the log is
+    left as it is.
+    """
+    writer.written = None  # any earlier write belongs to an earlier membership
     try:
         yield
     except (asyncio.CancelledError, KeyboardInterrupt, SystemExit):
@@ -66,7 +69,10 @@ async def _compact_or_warn(writer: LogWriter, file: LogFile) -> None:
 
 
 async def _compact(writer: LogWriter, file: LogFile) -> str:
-    """Replace the log by a checkpoint if that removes any update. Return the reason if that must not be done."""
+    """Replace the log of a stopping member with a checkpoint, unless that would remove no update.
+
+    Return an empty string normally. If a checkpoint is needed but would be unsafe, return the reason, for a warning.
+    """
     member, replicas = writer.service._member, writer.service._member.states.replicas
     is_agreed = bool(writer.written) and (len(writer.mark.nodes) == 1 or member.process.has_majority)
     log = await file.run("summarize log", file.summarize, Summary())
@@ -93,7 +99,11 @@ def _content(mark: Mark) -> object:
 
 
 async def _stage_from_log(member: MemberInterface, stored: Batch, staging: Staging) -> None:
-    """The replicas have later updates, which only a member may log. So make the data again, as a restart would."""
+    """Build a checkpoint in ``staging`` by replaying the log content ``stored`` into new replicas, as a restart would.
+
+    This is needed if the live replicas have later updates than the log, because a process that has left the group may
+    not log those.
+    """
     for name, chunks, changes in items_of(stored):
         replica = member.states.replicas.get(name)
         if (changes or chunks[0] != CHECKPOINT) and replica and replica.has_checkpoint:

@@ -1,18 +1,21 @@
-"""How a member starts without room for a second copy of its log.
+"""Lets a member start although its disk has no room for a second copy of its log.
 
-A member's first write usually replaces its log by a checkpoint, which is staged beside it. The alarm keeps room for
-that. But an old log grew without an alarm, or something else has taken the room. The member cannot simply delete its
-log first: it may be one of the few that have the acknowledged updates. There are two other ways.
+A member's first write usually replaces its log with a checkpoint, which is first written beside the log. The space
+alarm reserves room for that. But an old log may have grown without an alarm, or something else may have taken the room.
+The member cannot simply delete its log first, because that may be one of the few logs with the acknowledged updates. It
+has two other options.
 
-It can *continue* its log. The member that restarts the group has loaded its state from there, so it only appends. A
-joiner first fetches the updates that it lacks from the log of the oldest member, and cuts off those that the group has
-given up. Either is one atomic write, after which the log has the state of the group, just as after a checkpoint.
+The member can *continue* its log. A member that restarts the group has loaded its state from that log, so it only
+appends. A joiner first fetches the updates that it lacks from the log of the oldest member, and cuts off the updates
+that the group has given up. Either is one atomic write, after which the log has the state of the group, just as after a
+checkpoint.
 
-A joiner can *drop* its log once the group has covered a later view without it. The members of that view are at least
-half of the holders and have logged all that was acknowledged, so no promise rests on this log any more.
+Or a joiner can *drop* its log, once a quorum has logged a later view without it. The members of that view are at least
+half of the nodes with a copy of the log, and have logged everything that was acknowledged. So no guarantee rests on the
+joiner's log any more.
 
-One of the two nearly always applies. If the others are enough, they cover a view while the joiner is away. If they are
-not, nothing has been acknowledged since its last write, and so it lacks little.
+One of the two nearly always applies. If the other members are a quorum, they log a new view while the joiner is away.
+If they are not, nothing has been acknowledged since the joiner's last write, and so its log lacks little.
 
 Spec: Durability (EndWrite); MCRecoveryDrop (DropLog).
 """
@@ -42,24 +45,30 @@ from vsync.types import Address
 FETCH: Final = OWN + "fetch log"
 PAGE_BYTES: Final = 1 << 19
 COMPARED_BYTES: Final = 1 << 22
-"""So much of the end of a joiner's log is compared with the log of the oldest member."""
+"""How many bytes at the end of a joiner's log are compared with the log of the oldest member."""
 ANSWER_SECONDS: Final = 5
 
 Page = tuple[Tail, bool]
-"""Changes of the oldest member's log, and whether that ``is_source``."""
+"""A page of changes from the oldest member's log, and whether the group was restarted from that very log."""
 
 
 class Continuation(NamedTuple):
-    """What turns a log into the state with which its member has joined: ``cut`` so many changes off, then add these."""
+    """The edit that brings a joiner's old log up to the group's state: drop the last ``cut`` changes, add
+    ``changes``.
+    """
 
     cut: int
     changes: list[Change]
 
 
 def source_for(log: Mark, group: Mark) -> Mark | None:
-    """Return the last point at which the group was in the same start as this log; None if the log is of no use.
+    """Return the last position that the group reached in the run of the service that ``log`` belongs to.
 
-    An era changes the data in a way that no update describes, and a log of another start has another history.
+    A run lasts from one restart of the service to the next. ``log`` and ``group`` are the positions of a member's old
+    log and of the group.
+
+    Return None if the log cannot be continued. That is so if the group does not descend from the log's run. It is also
+    so if a new era has begun, which changes the data without any update to log.
     """
     if not log.starts or log.era != group.era:
         return None
@@ -70,14 +79,19 @@ def source_for(log: Mark, group: Mark) -> Mark | None:
 
 
 def continuation(own: Tail, theirs: Tail, source: Mark, joined_at: int, *, is_of_source: bool) -> Continuation | None:
-    """Return how to continue a joiner's log, or None unless it is a beginning of the history of the group.
+    """Return the edit that brings a joiner's old log up to the group's state, or None if the histories may differ.
 
-    Marks alone cannot show that, because a member that fails may have logged an update which the others never got. So
-    the logs have to agree wherever both have the updates. A large checkpoint has only updates that all members of its
-    view have got. So if one hides all common updates, it is enough that both logs have ended in that view; provided
-    that theirs ``is_of_source``: it is still the log from which the group was restarted, and no later checkpoint.
+    ``own`` is the end of the joiner's log, and ``theirs`` is the end of the oldest member's log. ``source`` is the
+    result of ``source_for``. ``joined_at`` is the group's number of updates at the join. ``is_of_source`` says that the
+    group was restarted from the oldest member's log, and that no checkpoint has replaced that log since.
 
-    The checkpoint of a clean stop says whether the others have its updates. If so, the logs of later views have them.
+    Log positions alone cannot prove a common history, because a failing member may have logged an update that the
+    others never got. So the two logs must agree on the updates that both contain.
+
+    A checkpoint may hide all the common updates. But a large checkpoint has only updates that all members of its view
+    have received. So in that case it is enough that both logs ended in that view, provided that ``is_of_source`` holds.
+    The checkpoint of a clean stop records whether the other members had its updates. If they had, the logs of later
+    views have them too.
     """
     shared = min(own.mark.updates, source.updates, joined_at)
     if max(own.first, theirs.first) > shared or theirs.end < joined_at:
@@ -95,15 +109,20 @@ def continuation(own: Tail, theirs: Tail, source: Mark, joined_at: int, *, is_of
 
 
 def is_superseded(log: Mark, group: Mark, watermark: int) -> bool:
-    """Whether a view was covered after this log.
+    """Return whether a joiner may delete its old log, because a quorum has logged a later view.
 
-    It has to be one of the group's present start: a restart may raise a lost watermark to a view that nobody covered.
+    ``log`` and ``group`` are the positions of that log and of the group, and ``watermark`` is the service's watermark
+    of views. Only a view since the group's latest restart counts. A restart may raise a lost watermark to an earlier
+    view, which no quorum has logged.
     """
     return watermark > position(log) and watermark >= position(Mark(starts=group.starts))
 
 
 class LogReuse:
-    """Both ends at one member. ``mark`` returns the position of its replicas."""
+    """Works out how one member can reuse or delete its old log, and serves the end of its own log to other joiners.
+
+    ``mark`` returns the log position that the member's replicas have reached.
+    """
 
     file: LogFile
     is_source = False  # whether the group was restarted from that file, and no checkpoint has replaced it since
@@ -113,12 +132,18 @@ class LogReuse:
         member.add_entry(FETCH, Entry(handler=self._asked, body=tuple[Address, int]), None)
 
     async def is_superseded(self, log: Mark) -> bool:
-        """Whether this member's log may be dropped."""
+        """Return whether this member may delete its old log, because a quorum has logged a view after the position
+        ``log``.
+        """
         watermark = await self._member.process.raise_watermark(VIEW + self._member.name, 0)
         return is_superseded(log, self._mark(), watermark.value)
 
     async def plan(self, log: Summary, joined_at: int) -> Continuation | None:
-        """Return how to continue the log of this member, which had so many updates when it joined; if it can be."""
+        """Return the edit that brings this member's old log up to the group's state, or None if the log cannot be
+        reused.
+
+        ``joined_at`` is the number of updates that the group had applied when this member joined.
+        """
         member, group = self._member, self._mark()
         # An item that the member no longer has was discarded, and would come back with the next restart.
         if not (source := source_for(log.mark, group)) or not member.states.replicas.keys() >= set(log.items):
@@ -138,13 +163,20 @@ class LogReuse:
         return continuation(own, theirs, source, joined_at, is_of_source=is_of_source)
 
     def _are_ordered(self, items: Collection[str]) -> bool:
-        """Whether all members log the updates of these items in one order, so that a count says which a log has."""
+        """Return whether all members log the updates of ``items`` in the same order.
+
+        Only then does the number of updates in a log determine which updates it has.
+        """
         member = self._member
         is_pending = any(ITEM + name in member.rollout.pending for name in items)
         return not is_pending and all(member.entries.required.get(f"update {name}") != "cbcast" for name in items)
 
     async def _fetch(self, first: int, end: int, starts: int) -> Page:
-        """Return the updates between two counts from the log of the oldest member, or as many of the last as it has."""
+        """Fetch the updates numbered from ``first`` up to ``end`` from the log of the oldest member.
+
+        Updates that a checkpoint has already replaced are missing from the result. ``starts`` is how often the service
+        has started, and identifies its current run.
+        """
         oldest = self._member.group.view.members[0]
         fetched, is_of_source = await self._fetch_page(oldest, first, end, starts)
         while fetched.end < end:

@@ -1,15 +1,18 @@
-"""Adding tools to a logged service (``members.rollout``), across restarts and eras.
+"""Handles tools that a rolling upgrade adds to a logged service (``members.rollout``), across restarts and eras.
 
-Suppose that only c runs a release with a further map, all lose power, and c restarts the service. If it enabled the
-map, it would refuse a and b for ever. So each write of a log names the tools that are enabled. Any other tool is
-pending after a restart, unless all members in the lobby have it, as after a stop for a new release. And the member that
-has restarted the service, being alone at first, waits for the others before it asks who has the tool.
+A new tool, such as a further map, is *pending* until all members have it. It is then *enabled*, and a joiner without it
+is refused.
 
-A tool that is new to a restored service may have handed out ids before the restore. So it begins in the present era.
+Suppose that only C runs a release with a further map, all members lose power, and C restarts the service. If C enabled
+the map, it would refuse A and B forever. So each write to a log names the enabled tools. Any other tool is pending
+after a restart, unless all members in the lobby have it, as they do after a stop for a new release. The member that has
+restarted the service is alone at first, so it waits for the others before it asks who has the tool.
 
-A log has the initial data of a pending tool, so that enabling it needs a checkpoint only if that changes the data.
-Until then it is *unused*: the next release may lack the tool or begin it differently, so a restart neither loads nor
-retains it.
+A tool that is new to a restored service may have handed out ids before the restore. So it begins in the current era.
+
+A log contains the initial data of a pending tool, so that enabling the tool needs a checkpoint only if that changes the
+data. Until then the data is *unused*. The next release may lack the tool or initialize it differently, so a restart
+neither loads nor retains unused data.
 
 Spec: Rollout (Restart, Propose).
 """
@@ -35,38 +38,51 @@ from vsync.tools.rpc.envelopes import OWN
 from vsync.tools.rpc.replies import CallFailed
 
 OWN_TOOLS: Final = OWN + "own tools"
-"""The entry of a lobby by which a member names the states of its service."""
+"""The entry through which the members that wait for a restart ask each other which tools they have."""
 JOIN_SECONDS: Final = 30
-"""How long new tools wait for more members to come to the lobby, and then for those to join."""
+"""How long a member with a new tool waits for more members before a restart, and afterwards for them to join."""
 
 
 class NewTools:
-    """The tools of one member that its log does not have as enabled, by the names of their states."""
+    """Decides when a restarted service may enable the tools that this member's program has, but its log lacks.
+
+    A tool, such as a map, is identified by the name of its state in the service.
+    """
 
     def __init__(
         self, member: MemberInterface, driver: MachineDriver, checkpoints: Checkpoints, retained: RetainedItems
     ) -> None:
         self._member, self._driver = member, driver
         self._checkpoints, self._retained = checkpoints, retained
-        self._lacked: set[str] = set()  # those that another member may lack, as of the restart
+        self._lacked: set[str] = set()  # the new tools that another member may lack, as of the restart
         self._expected: set[str] = set()  # the nodes that were in the lobby then
         member.rollout.until_enough_members = self._until_enough_members
         member.rollout.first_values.on_logged_change = checkpoints.outdate
 
     def register(self) -> None:
-        """Have each item told of the era when it is enabled. Call this once the service has all its tools."""
+        """Arrange for each replicated item to be told the current era when the item is enabled in a rolling upgrade.
+
+        Call this after all tools have been added to the service.
+        """
         for state, replica in self._replicas().items():
             start = Start(partial(self._era_for, replica), partial(self._begin, replica))
             self._member.rollout.starts.setdefault(state, start)  # the semaphores have one of their own
 
     def wait_for_more(self, survey: Survey, seconds: float) -> bool:
-        """Whether to stay in a lobby that is too small to enable a new tool, whose clients would be refused."""
+        """Return whether to delay a restart because too few members are present to enable this member's new tools.
+
+        A restart now would refuse the clients of those tools. ``seconds`` is the time waited so far. There is no delay
+        after ``JOIN_SECONDS``, or if recovery was forced.
+        """
         log = self._driver.machine.log
         has_half = survey.listing.has_half(Mark(nodes=tuple(survey.marks), holders=log.holders))
         return bool(self._new_to(log)) and not has_half and not survey.forced and seconds < JOIN_SECONDS
 
     async def ask_lobby(self, lobby: Service, nodes: Collection[str]) -> None:
-        """Find out which new tools the members at these nodes have, before this one restarts the service."""
+        """Find out which of this member's new tools the waiting members at ``nodes`` have too.
+
+        Call this before restarting the service. A tool that all of them have can be enabled at once.
+        """
         machine = self._driver.machine
         self._lacked, self._expected = self._new_to(machine.log), set(nodes)
         if self._lacked and self._driver.listing().has_half(Mark(nodes=tuple(nodes), holders=machine.replica.holders)):
@@ -76,7 +92,12 @@ class NewTools:
                     self._lacked -= self._lacked.intersection(*replies.bodies)
 
     def restart(self, items: Collection[str]) -> None:
-        """Set the pending tools, given the items that are loaded from the log.  Spec: Rollout!Restart."""
+        """After a restart, set to pending (not usable yet) each new tool that some other member may lack.
+
+        ``items`` names the items that are loaded from the log. Any other enabled item is told the current era.
+
+        Spec: Rollout!Restart.
+        """
         mark = self._driver.machine.replica
         if self._new_to(self._driver.machine.log):
             self._member.rollout.restarted(self._lacked)
@@ -86,7 +107,10 @@ class NewTools:
                     replica.begin_era(mark.era)
 
     def _new_to(self, log: Mark) -> set[str]:
-        """The log of an older release names no tools, so all count as enabled."""
+        """Return the names of this program's tools that ``log`` does not list as enabled.
+
+        The log of an older release lists no tools at all. The result is then empty.
+        """
         if not log.content.tools and not log.content.unused:
             return set()
         return self._member.service.states.keys() - {RECOVERY, *log.content.tools}
@@ -97,7 +121,12 @@ class NewTools:
         return {name: state for name, state in states.items() if isinstance(state, Replica)}
 
     async def _until_enough_members(self) -> None:
-        """Members that are too few to acknowledge an update must not shut out those that they need for it."""
+        """Wait until enough members have joined for new tools to be enabled safely.
+
+        Enabling a tool shuts out every member that lacks it. So the members must first be numerous enough to
+        acknowledge updates on their own. After a restart, this also waits a limited time for the members that were in
+        the lobby.
+        """
         member, machine = self._member, self._driver.machine
         expected, self._expected = self._expected, set()
         if expected:
@@ -107,7 +136,11 @@ class NewTools:
         await member.until(lambda: not member.is_logged or self._driver.listing().has_half(machine.replica))
 
     async def _era_for(self, replica: Replica) -> int | None:
-        """None if the item has heard of each era."""
+        """Return the era to pass to ``begin_era`` of a newly enabled item, or None if the item need not be told.
+
+        An item need not be told if there has been no era, if its data has no ``begin_era``, or if it was retained in
+        the log.
+        """
         era = self._driver.machine.replica.era
         if not era or not hasattr(replica.data, "begin_era") or retained_name(replica.name) in self._retained.names():
             return None

@@ -1,4 +1,4 @@
-"""Restoring: the data directory for a node of a new cluster, from backups or from the directories of an old one.
+"""Builds the data directory for a node of a new cluster, from backups or from the directories of an old cluster.
 
 The new directory has the most advanced copy of each service, and the greatest value of each watermark. It has no votes
 and no addresses, so any node may use it. Its logs name no members, so a service waits for all its nodes, and then
@@ -50,11 +50,14 @@ from vsync.tools.logs.log import Batch, LogFile
 from vsync.tools.logs.log_copies import damaged_logs_in, log_path, logs_in, write_log
 
 UNTIMED_TOKENS: Final = 1 << 40
-"""How many fencing tokens are skipped if this host's clock is behind the source, and cannot tell how old that is."""
+"""How many fencing tokens a restore skips if the age of its source is unknown, because this host's clock is behind."""
 
 
 class _Source:
-    """A backup or a data directory. ``watermarks`` and ``clock`` are known once ``services`` has yielded them all."""
+    """One source of a restore: a backup or a data directory.
+
+    ``watermarks`` and ``clock`` are valid only after ``services`` has been read to its end.
+    """
 
     def __init__(self, path: Path) -> None:
         self.path = path
@@ -65,7 +68,8 @@ class _Source:
         self.damaged: dict[str, Path] = {}  # by service: the log that a member has set aside
         self.incomplete: list[Path] = []  # the files that lack their write-ahead logs
         self.unverified: list[Path] = []  # the logs that lack the records of their progress
-        self.may_be_for_logs = False  # members have written its logs, but no node seems to have opened its state
+        # Whether the directory seems to have been used only for logs: members wrote them, but no node opened its state.
+        self.may_be_for_logs = False
 
     def services(self, scratch: Path) -> Generator[tuple[str, Batch]]:
         """Yield each service with its content. The files of a directory are read from copies in ``scratch``."""
@@ -152,7 +156,7 @@ async def restore(
 
 
 async def _copy_logs(sources: list[_Source], directory: Path) -> dict[str, Mark]:
-    """Write the most advanced log of each service into the directory, and return their marks."""
+    """Write the most advanced log of each service into ``directory``, and return the logs' positions by service."""
     marks: dict[str, Mark] = {}
     for source in sources:
         async with contextlib.aclosing(_services_of(source, directory)) as services:
@@ -165,7 +169,11 @@ async def _copy_logs(sources: list[_Source], directory: Path) -> dict[str, Mark]
 
 
 async def _services_of(source: _Source, scratch: Path) -> AsyncGenerator[tuple[str, Batch]]:
-    """Read in a thread. If this is cancelled, it waits for copies to be removed, but not for a pipe that is silent."""
+    """Yield the name and the log content of each service in ``source``, which is read in a separate thread.
+
+    On cancellation, this waits until the temporary copies of a directory's files are removed. It does not wait for a
+    read of a backup, which may be blocked on a pipe.
+    """
     with FileThread() as thread:
         services, run = source.services(scratch), thread.finish if source.is_directory else thread.run
         try:
@@ -189,7 +197,10 @@ def _greatest(watermarks: Iterable[dict[str, int]]) -> dict[str, int]:
 
 
 def _check_one_history(sources: list[_Source]) -> None:
-    """After a restore, the old logs and the new ones continue differently, so their lengths say nothing."""
+    """Raise ``Refused`` if some sources date from before an earlier restore, and others from after it.
+
+    Such logs have continued differently, so their lengths do not show which is better.
+    """
     paths = {source.watermarks.get(RESTORED, 0): source.path for source in sources if source.watermarks}
     if len(paths) > 1:
         advice = "".join(
@@ -205,7 +216,10 @@ def _check_one_history(sources: list[_Source]) -> None:
 
 
 def _check_none_set_aside(sources: list[_Source], accept_loss: bool) -> None:
-    """A damaged log matters unless another log has replaced it. A backup probably lacks its last updates."""
+    """Raise ``Refused`` if a service's log was set aside as damaged, and no source has an intact replacement.
+
+    A backup probably lacks the latest updates, so it counts as a replacement only with ``accept_loss``.
+    """
     replaced = {name for source in sources if source.is_directory or accept_loss for name in source.marks}
     for source in sources:
         for name, path in source.damaged.items():
@@ -218,7 +232,12 @@ def _check_none_set_aside(sources: list[_Source], accept_loss: bool) -> None:
 
 
 def _check_contained(marks: dict[str, Mark], sources: list[_Source], accept_loss: bool) -> None:
-    """A service that has begun again on an empty disk can have more starts than its backup, but none of its data."""
+    """Raise ``Refused`` if a source may have updates that the log chosen for the restore lacks.
+
+    ``marks`` has the position of the chosen log of each service. That log only seems the most advanced. For example, a
+    service that began again on an empty disk may have restarted more often than its backup, and yet have none of the
+    backup's data.
+    """
     for source in sources:
         for name, mark in source.marks.items():
             best = marks[name]
@@ -229,7 +248,7 @@ def _check_contained(marks: dict[str, Mark], sources: list[_Source], accept_loss
                 is_lost = not source.is_directory or fate_of(mark, best, Known()) is not Fate.UNACKNOWLEDGED
             else:
                 is_lost = _may_be_of_evicted_side(mark, best)
-            # Whoever accepts a loss does not mean the greater part, unless a new era has given that up.
+            # ``accept_loss`` does not permit dropping the log with more updates, unless a new era has given those up.
             is_accepted = accept_loss and (best.updates >= mark.updates or best.era > mark.era)
             if is_lost and not is_accepted:
                 other = next(each.path for each in sources if each.marks.get(name) == best)
@@ -241,10 +260,13 @@ def _check_contained(marks: dict[str, Mark], sources: list[_Source], accept_loss
 
 
 def _may_be_of_evicted_side(mark: Mark, best: Mark) -> bool:
-    """Whether a log that seems to be behind may have continued without the survivors of a forced quorum.
+    """Return whether a log that seems outdated may instead come from nodes that a forced quorum left behind.
 
-    Each side counts its own views and updates, so smaller numbers prove nothing. And no mark says who the survivors
-    were, so any holder that the log's view lacks may be one.
+    Such nodes may have continued on their own, and acknowledged other updates. ``mark`` is the position of the log in
+    question, and ``best`` that of the log chosen for the restore.
+
+    Each side counts its own views and updates, so smaller numbers prove nothing. No log records which nodes forced the
+    quorum. So any node that has a copy of the log, and is missing from the log's last view, may have done so.
     """
     lacks_a_holder = not set(mark.holders).issubset(mark.nodes)
     for before, after in pairwise((*best.restarts, best)):
@@ -254,7 +276,11 @@ def _may_be_of_evicted_side(mark: Mark, best: Mark) -> bool:
 
 
 def _check_not_behind(marks: dict[str, Mark], sources: list[_Source]) -> None:
-    """The watermarks of a backup are left out: they were read after its checkpoints, and may be a view ahead."""
+    """Raise ``Refused`` if the logs chosen for the restore may lack acknowledged updates.
+
+    That is so if a source's files are incomplete, or if a data directory's watermark shows a later view than the log
+    has. The watermarks of a backup are ignored: they were read after its checkpoints, and may be a view ahead.
+    """
     if incomplete := [path for source in sources for path in source.incomplete]:
         raise Refused(
             f"nothing was restored, because the content of {incomplete[0]} is in {incomplete[0].name}-wal, which is "
@@ -276,16 +302,20 @@ def _check_not_behind(marks: dict[str, Mark], sources: list[_Source]) -> None:
 
 
 def _tokens_after(source: _Source) -> int:
-    """Return a bound for the tokens that the old cluster can have issued by now.
+    """Return an upper bound on the fencing tokens that the old cluster of ``source`` can have issued by now.
 
-    A service that starts continues from the watermark or the wall clock, and issues less than a token per microsecond.
+    When a service starts, its tokens continue from the watermark or from the wall clock in microseconds. It issues
+    fewer than one token per microsecond.
     """
     elapsed = time.time_ns() // 1000 - source.clock
     return max(source.watermarks.get(TOKENS, 0), source.clock) + (elapsed if elapsed > 0 else UNTIMED_TOKENS)
 
 
 def _set_position(path: Path, name: str, mark: Mark, watermarks: dict[str, int]) -> dict[str, int]:
-    """Give a log the mark of a restored one, and return the new watermarks of its service."""
+    """Rewrite the position in the log at ``path`` for use in a new cluster, and return the service's new watermarks.
+
+    ``mark`` is the log's present position, and ``name`` is the name of the service.
+    """
     known = Known(view=watermarks.get(VIEW + name, 0), starts=watermarks.get(STARTS + name, 0))
     # The data stays as it is, even if the mark gets a new start. So the tools that were pending still are.
     mark = replace(restored(mark, known, "a restore"), content=mark.content)

@@ -1,12 +1,13 @@
-"""Items that a log has, and the service has no tool for: they are kept unread, until a tool for them is added again.
+"""Preserves the items of a log for which the service has no tool, until a tool for them is added again.
 
-That happens when a release is rolled back, or a tool is removed or renamed. The member that restarts the service cannot
-tell these from a mistake, such as one node with an outdated release, so it drops nothing. The items stay in every log
-and backup, and joiners get them. A joiner that has the tool loads it from them, and it stays pending until all have it
-(``members.rollout``). No update changes a retained item, so all members begin with the same state.
+Such an item is *retained*. This happens when a release is rolled back, or a tool is removed or renamed. The member that
+restarts the service cannot distinguish these cases from a mistake, such as one node with an outdated release, so it
+drops nothing. The items stay in every log and backup, and joiners get them. A joiner that has the tool loads the item's
+data, and the tool stays pending until all members have it (``members.rollout``). No update changes a retained item, so
+all members begin with the same state.
 
-Without its tool, an item's changes cannot be folded into its checkpoint. It is then stored as the chunks
-``WITH_CHANGES``, the number of chunks of the checkpoint, those chunks, and the changes.
+Without its tool, an item's changes cannot be folded into its checkpoint. The item is then stored as this sequence of
+chunks: ``WITH_CHANGES``, the number of chunks of the checkpoint, those chunks, and the changes.
 """
 
 from __future__ import annotations
@@ -21,12 +22,16 @@ from vsync.tools.members.interface import MemberInterface
 from vsync.tools.members.replica import CHECKPOINT, ERA, Replica
 
 RETAINED: Final = "retained items"
-"""The name among the states that a joiner gets."""
+"""The name under which the retained items are part of the state that a joiner gets."""
 WITH_CHANGES: Final = b"checkpoint with changes, version 1"
 
 
 class RetainedItems:
-    """The retained items of one member, as a state that is usually empty."""
+    """The logged items, such as maps, that one member preserves although the service does not use them now.
+
+    For example, a rolled-back release may lack a map that the log has. Joiners get these items with the service's
+    state. Usually there are none.
+    """
 
     def __init__(self, member: MemberInterface) -> None:
         self._member = member
@@ -35,33 +40,39 @@ class RetainedItems:
         member.hooks.on_era.append(self._begin_era)
 
     def keep(self, name: str, chunks: list[bytes], changes: list[bytes]) -> None:
-        """Keep an item for which this member has no tool."""
+        """Preserve the stored data of an item that this member's program does not define, so that checkpoints include
+        it.
+        """
         self._items[name] = chunks = _with_changes(chunks, changes)
         self._member.states.logged[retained_name(name)] = _Unread(self._member, name, chunks)
 
     def keep_while_pending(self, name: str, chunks: list[bytes], changes: list[bytes]) -> None:
-        """Keep an item that this member has loaded, for joiners, until its tool is enabled."""
+        """Preserve the stored data of an item that this member's program defines, but that other members may still
+        lack.
+
+        Joiners get this copy until all members have the item's tool.
+        """
         self._items[name] = _with_changes(chunks, changes)
 
     def names(self) -> list[str]:
-        """Return the ``retained_name`` of each item."""
+        """Return the names that the retained items have among the service's states (see ``retained_name``)."""
         return [*map(retained_name, self._without_enabled())] if self._items else []
 
     def __bool__(self) -> bool:
         return bool(self._without_enabled())
 
     def clear(self) -> None:
-        """Forget all, before another state is loaded."""
+        """Forget all retained items. This is called before another state is loaded."""
         self._items = {}
         states = self._member.states
         states.logged = {key: each for key, each in states.logged.items() if not isinstance(each, _Unread)}
 
     def save(self) -> bytes:
-        """Return the items for a joiner."""
+        """Encode the retained items for the state transfer to a joiner."""
         return encoded(self._without_enabled())
 
     async def load(self, data: bytes) -> None:
-        """Take the items of the group, and load those for which this member has a tool."""
+        """Take over the retained items from a state transfer, and load each one that this member's program defines."""
         replicas = self._member.states.replicas
         for name, chunks in decoder_of(dict[str, list[bytes]])(data).items():
             if name in replicas:
@@ -71,7 +82,10 @@ class RetainedItems:
                 self.keep(name, chunks, [])
 
     def _begin_era(self, era: int) -> None:
-        """Store the era as a change of each item, and tell the pending tools that have loaded one."""
+        """Append the beginning of ``era`` to the stored changes of each retained item.
+
+        If this member has already loaded an item into a tool, that replica is told of the era too.
+        """
         replicas, changes = self._member.states.replicas, [ERA + encoded(era)]
         for name, chunks in self._without_enabled().items():
             if isinstance(replicas[name], _Unread):
@@ -81,7 +95,7 @@ class RetainedItems:
                 replicas[name].begin_era(era)
 
     def _without_enabled(self) -> dict[str, list[bytes]]:
-        """Forget the items whose tools have been enabled, and return the others."""
+        """Stop retaining the items that the service now uses again, and return the remaining items' chunks by name."""
         member = self._member
         for key, state in (member.service.states | member.states.logged).items():
             if type(state) is Replica and key not in member.rollout.pending:
@@ -95,15 +109,19 @@ def retained_name(item: str) -> str:
 
 
 def items_of(stored: Batch) -> Iterator[tuple[str, list[bytes], list[bytes]]]:
-    """Yield the name, the chunks and the changes of each item of a log."""
-    # The results of sessions and the kept locks have no checkpoint before they are used, so changes may stand alone.
+    """Yield the name, the checkpoint's chunks and the later changes of each item in the log content ``stored``."""
+    # The remembered results of sessions and the logged locks have no checkpoint before their first use, so an item may
+    # have only changes.
     unsaved = {item: [CHECKPOINT] for item, _ in stored.changes}
     for name, chunks in (unsaved | (stored.checkpoint or {})).items():
         yield name, chunks, [change for item, change in stored.changes if item == name]
 
 
 async def load_item(replica: Replica, chunks: list[bytes], changes: Iterable[bytes]) -> None:
-    """Load a replica from its stored chunks and later changes, whether or not it was retained."""
+    """Load ``replica`` from the ``chunks`` of its checkpoint, and apply the later ``changes``.
+
+    This also accepts the chunks of an item that was retained without its tool, which may have changes embedded in them.
+    """
     if chunks[0] == WITH_CHANGES:
         end = 2 + decoder_of(int)(chunks[1])
         chunks, changes = chunks[2:end], [*chunks[end:], *changes]
@@ -116,7 +134,7 @@ def _with_changes(chunks: list[bytes], changes: list[bytes]) -> list[bytes]:
 
 
 class _Unread(Replica):
-    """Stands in for a retained item when a checkpoint is written."""
+    """A stand-in replica for a logged item that this program does not define. Its checkpoint is the stored data."""
 
     def __init__(self, member: MemberInterface, name: str, chunks: list[bytes]) -> None:
         super().__init__(member, name, _NoData)

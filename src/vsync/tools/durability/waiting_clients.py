@@ -1,10 +1,11 @@
-"""The clients at a flapping node wait until it has stayed up for the probation of its member.
+"""Makes the clients at a *flapping* node, one that keeps crashing, wait until the node has stayed up for a while.
 
 If a node crashes while its client has an update in flight, no member can deliver a later update until the node is
-excluded. So a client in a crash loop would stall the service at each crash, just as a member would.
+excluded. So a client in a crash loop would stall the service at each crash, just as a member would. Clients therefore
+wait for the same probation as the node's member.
 
-A process asks a service for its entries before its first call. The members delay that answer, which needs nothing of
-the client.
+A process asks a service for its list of entries before its first call. The members delay that answer, so the client
+need not cooperate.
 
 A node whose link keeps failing also counts as flapping, although its programs never stop. Their sessions would expire
 during a probation. So the clients at a node need not wait once one of them has renewed a session there.
@@ -22,7 +23,9 @@ from vsync.types import Address
 
 
 class WaitingClients:
-    """The questions for the entries that one member has not answered yet."""
+    """Holds back the first requests of clients whose nodes keep crashing, until those nodes have stayed up for a
+    while.
+    """
 
     def __init__(self, member: MemberInterface, machine: SicknessMachine) -> None:
         self._member, self._machine = member, machine
@@ -30,11 +33,11 @@ class WaitingClients:
         self._up_since: dict[str, tuple[int, float]] = {}  # by node: its latest incarnation, and when that was heard
 
     def clear(self) -> None:
-        """Drop the questions, since this member leaves."""
+        """Drop all held requests without answering them. Call this when the member leaves."""
         self._waiting.clear()
 
     def heard_from(self, sender: Address) -> str:
-        """Note that the site of this process is up, and return the address of its node."""
+        """Record that the node of ``sender`` is up, and return that node's address."""
         node = self._member.service.node.address_of(sender)
         if sender.incarnation > self._up_since.get(node, (0, 0))[0]:
             self._up_since[node] = sender.incarnation, asyncio.get_running_loop().time()
@@ -49,20 +52,30 @@ class WaitingClients:
                     request.reply(self._member.rollout.usable_entries())
 
     def _must_wait(self, node: str) -> bool:
-        """The clients at a daemon that stays up need not wait, however often the member's process crashes."""
+        """Return whether the clients at ``node`` must wait, because the node keeps crashing and has only just
+        restarted.
+
+        The uptime of the node is what counts. So the clients at a daemon that stays up need not wait, however often the
+        member's process crashes there.
+        """
         now = asyncio.get_running_loop().time()
         record, (_, since) = self._machine.record_of(now, node), self._up_since[node]
         return record.is_out and record.cause == "flapping" and now - since < record.probation_seconds
 
     def note_renewal(self, sender: Address) -> None:
-        """Let the clients at the site of this process pass, since it continues a session."""
+        """Stop delaying the clients at the node of ``sender``, whose renewal of a session shows that it has not
+        crashed.
+        """
         self._up_since[self._member.service.node.address_of(sender)] = sender.incarnation, -math.inf
 
     def delay(self, request: Request) -> bool:
-        """Keep a question if its client has to wait, and return whether it does."""
+        """Hold back a client's ``request`` if the client's node keeps crashing.
+
+        Return whether the request was held back.
+        """
         if not self._must_wait(node := self.heard_from(request.sender)):
             return False
-        # The clients of an earlier incarnation are dead. An endless crash loop would pile up their questions.
+        # The clients of an earlier incarnation are dead. An endless crash loop would pile up their requests.
         earlier = [each for each in self._waiting.get(node, ()) if each.sender.at == request.sender.at]
         if not earlier:
             self._member.log.warning("the clients at a flapping node have to wait", group=self._member.name, peer=node)
