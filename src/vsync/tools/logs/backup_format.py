@@ -1,7 +1,7 @@
 """The format of a backup: a line that names the format and its version, and then records.
 
 A record has a four-byte length, a four-byte CRC-32, and a MessagePack array. Each service is a ``Begin``, followed by
-the ``Chunk`` records of its items, and ``Complete``. Within it, each checksum continues the last, so that no record can
+the ``Chunk`` records of its items, and ``Complete``. Within a service, the checksums are chained, so that no record can
 be missing or out of place. The last record is ``End``, without which the file is incomplete.
 
 Spec: RecoveryGroup (stored).
@@ -35,25 +35,28 @@ _PREFIX: Final = struct.Struct(">II")
 
 
 class Begin(Struct, frozen=True, array_like=True, tag="begin"):
-    """The next chunks are a checkpoint of this service, at this position."""
+    """The record that begins a service's checkpoint in a backup. ``mark`` is the checkpoint's log position."""
 
     service: str
     mark: Mark
 
 
 class Chunk(Struct, frozen=True, array_like=True, tag="chunk"):
-    """The next chunk of an item."""
+    """A record of a backup with the next chunk of one item's checkpoint."""
 
     item: str
     data: bytes
 
 
 class Complete(Struct, frozen=True, array_like=True, tag="complete"):
-    """The service has no more chunks."""
+    """The record that ends a service's checkpoint in a backup."""
 
 
 class End(Struct, frozen=True, array_like=True, tag="end"):
-    """The services of the backup, and the cluster's watermarks and wall clock (microseconds) when it was complete."""
+    """The last record of a backup, which lists its services.
+
+    It also has the cluster's watermarks and its wall clock (in microseconds) at the time when the backup was completed.
+    """
 
     services: list[str]
     watermarks: dict[str, int]
@@ -69,7 +72,10 @@ class _Header(Struct):
 
 
 class RecordWriter:
-    """Writes the records of one service, or the ``End``."""
+    """Writes backup records with chained checksums.
+
+    Use a new writer for each service, and one for the ``End`` record.
+    """
 
     def __init__(self, file: IO[bytes]) -> None:
         self._file = file
@@ -83,7 +89,10 @@ class RecordWriter:
 
 
 class BackupReader:
-    """Reads a backup from a file or a stream. ``end`` exists once ``services`` has yielded them all."""
+    """Reads a backup from a file or a stream.
+
+    The attribute ``end``, the backup's last record, is set when ``services`` has been read to its end.
+    """
 
     end: End
 
@@ -105,7 +114,10 @@ class BackupReader:
             raise StorageError(f"{self.path} is damaged ({error}): use another copy of the backup") from None
 
     def names(self) -> list[str]:
-        """Return the names of the services, as far as the file exists and can be read."""
+        """Return the names of the services in the backup.
+
+        For a missing or damaged file, return those that can be read.
+        """
         names = []
         with contextlib.suppress(OSError, *UNREADABLE), self.path.open("rb") as file:
             for record in self._records(file) if version_of(file) == VERSION else ():
@@ -135,7 +147,10 @@ class BackupReader:
         self.end = first
 
     def _records(self, file: IO[bytes]) -> Iterator[Record]:
-        """Yield records until the file ends, which is an error."""
+        """Yield the verified records of ``file``, and raise ``ValueError`` on reaching the end of the file.
+
+        The caller stops at the ``End`` record, so it reaches the end of the file only if the backup is truncated.
+        """
         checksum = 0
         while len(prefix := file.read(_PREFIX.size)) == _PREFIX.size:
             length, expected = _PREFIX.unpack(prefix)
@@ -150,7 +165,10 @@ class BackupReader:
 
 
 def _read_up_to(file: IO[bytes], length: int) -> bytes:
-    """Read in pieces, so that a damaged length does not allocate gigabytes."""
+    """Read ``length`` bytes from ``file``, or fewer if it ends first.
+
+    This reads in pieces, so that a damaged length field does not allocate gigabytes.
+    """
     pieces = []
     while length and (piece := file.read(min(length, PIECE_BYTES))):
         pieces.append(piece)

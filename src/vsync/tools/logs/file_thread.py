@@ -1,4 +1,7 @@
-"""Blocking work on files, away from the event loop. In virtual time the simulated disk does it, without a thread."""
+"""Runs blocking file operations outside the event loop.
+
+In a simulation, the simulated disk runs them, with no thread.
+"""
 
 from __future__ import annotations
 
@@ -13,14 +16,19 @@ from typing import Any, Self, TypeVar
 
 T = TypeVar("T")
 Sample = tuple[int, tuple[float, ...] | None]
-"""The result of ``FileThread.take_sample``. Journals store it, and those of 0.4.0 have a second time in its tuple."""
+"""The result of ``FileThread.take_sample``.
+
+The duration is wrapped in a tuple because journals (recordings for replay) store samples, and those of release 0.4.0
+have a second duration there.
+"""
 
 
 class FileThread:
-    """A thread that does work in order, during a ``with`` block. The application's own threads cannot delay it.
+    """A dedicated thread that runs blocking file operations in order, for the duration of a ``with`` block.
 
-    Each logged update waits for a hand-off to such a thread and back. That takes half the processor time of an
-    executor's, which has two futures, with their locks and callbacks, for each piece of work.
+    The application's own use of threads cannot delay it. Each logged update waits for a hand-off to such a thread and
+    back. That takes half the processor time that an executor would need, with its two futures and their locks and
+    callbacks for each operation.
     """
 
     def __init__(self) -> None:
@@ -28,7 +36,7 @@ class FileThread:
         self._is_direct = getattr(self._loop, "is_virtual", False)
         self._begun = self._ended = 0
         self.last_seconds = 0.0  # how long the last work has taken, without its wait for earlier work
-        self._unsampled_seconds: float | None = None  # the same, until it is in a sample
+        self._unsampled_seconds: float | None = None  # ``last_seconds``, until ``take_sample`` has returned it
         self._queue: SimpleQueue[tuple[Callable[[], Any], asyncio.Future[Any]] | None] = SimpleQueue()
 
     def __enter__(self) -> Self:
@@ -40,16 +48,21 @@ class FileThread:
         self._queue.put(None)
 
     def take_sample(self) -> Sample:
-        """Return the number of the work that is being done, or 0; it stays the same while a disk hangs.
+        """Report the thread's progress, so that a periodic check can detect a slow or hung disk.
 
-        If any work has ended since the last sample, also return how long the last has taken.
+        The result is a pair. Its first element is the sequence number of the running operation, or 0 if the thread is
+        idle. That number stays the same while the disk hangs. The second is a 1-tuple with the duration of the last
+        operation, or None if no operation has ended since the previous call.
         """
         seconds, self._unsampled_seconds = self._unsampled_seconds, None
         current = self._ended + 1 if self._begun > self._ended else 0
         return current, None if seconds is None else (seconds,)
 
     def run(self, work: Callable[[], T]) -> asyncio.Future[T]:
-        """Do work after that which was begun before. Cancelling the future does not stop it."""
+        """Queue ``work`` behind all earlier work, and return a future for its result.
+
+        Cancelling the future does not stop the work.
+        """
         done: asyncio.Future[T] = self._loop.create_future()
         if not self._is_direct:
             self._begun += 1
@@ -62,7 +75,10 @@ class FileThread:
         return done
 
     async def finish(self, work: Callable[[], T]) -> T:
-        """Like ``run``; but if this is cancelled, the work still ends first."""
+        """Run ``work`` in the thread, and return its result.
+
+        A cancellation takes effect only after the work has ended.
+        """
         done = self.run(work)
         try:
             return await asyncio.shield(done)
@@ -97,7 +113,10 @@ class FileThread:
 
 
 async def off_loop(work: Callable[[], T]) -> T:
-    """Do one piece of work in a thread of its own. If this is cancelled, the work still ends first."""
+    """Run the blocking function ``work`` in a new thread, and return its result.
+
+    A cancellation takes effect only after the work has ended.
+    """
     with FileThread() as thread:
         return await thread.finish(work)
 

@@ -1,7 +1,4 @@
-"""Whole logs as files in a data directory: their names, and how a copy is written.
-
-Spec: RecoveryGroup (stored).
-"""
+"""Finds the log files in a data directory, and writes a whole log as a new file.  Spec: RecoveryGroup (stored)."""
 
 from __future__ import annotations
 
@@ -34,20 +31,23 @@ def logs_in(directory: Path) -> dict[str, Path]:
 
 
 def damaged_logs_in(directory: Path) -> dict[str, Path]:
-    """Return the logs that were set aside in a directory, by the names of their services."""
+    """Return the logs in ``directory`` that were renamed because they are damaged, by the names of their services."""
     pattern = re.compile(rf"(.*){re.escape(SUFFIX)}\.damaged(-\d+)?")
     matches = (pattern.fullmatch(path.name) for path in sorted(directory.iterdir()))
     return {unquote(match[1]): directory / match[0] for match in matches if match}
 
 
 def has_room_for_copy(path: Path) -> bool:
-    """Whether the disk of a log can keep a copy of it, and still has room for its checkpoints. This blocks."""
+    """Return whether the disk can hold a copy of the log at ``path``, and still fit the log's checkpoints.
+
+    This blocks.
+    """
     size = path.stat().st_size
     return not measure(path.parent, (path, 3 * size)).is_full()
 
 
 def write_log(path: Path, content: Batch) -> None:
-    """Make a log with this content, in place of any that is there: all of it, or nothing. This blocks."""
+    """Atomically create a log at ``path`` with ``content``, replacing any existing log. This blocks."""
     with replacing(path) as partial:
         with contextlib.closing(LogFile(partial)) as file:
             file.replace(content)

@@ -1,4 +1,7 @@
-"""The last updates of a log, by their counts. A joiner compares and fetches these to continue its own log."""
+"""The last updates of a log. A joiner compares and fetches these in order to reuse its own old log.
+
+Updates are numbered from 0, in the order in which the group has applied them.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,11 @@ Change = tuple[str, bytes]
 
 
 class Tail(Struct):
-    """Consecutive ``changes`` of the log with this ``mark``. The group had applied ``first`` updates before them."""
+    """A run of consecutive updates from near the end of a log.
+
+    ``first`` is the number of updates that the group had applied before them. ``mark`` is the position of the whole
+    log.
+    """
 
     mark: Mark = Mark()
     first: int = 0
@@ -21,7 +28,11 @@ class Tail(Struct):
 
     @classmethod
     def read(cls, mark: Mark, backwards: Iterable[Change], first: int, earlier_bytes: int) -> Tail:
-        """Take the changes from the count ``first`` on, and about so many bytes of earlier ones; or all there are."""
+        """Build a ``Tail`` from ``backwards``, which yields a log's changes from the newest to the oldest.
+
+        The result has the updates from number ``first`` on, and about ``earlier_bytes`` of earlier ones, as far as the
+        log has them. ``mark`` is the log's position.
+        """
         changes: list[Change] = []
         for change in backwards:
             if mark.updates - len(changes) <= first:
@@ -33,15 +44,15 @@ class Tail(Struct):
 
     @property
     def end(self) -> int:
-        """The count of updates after the last change."""
+        """The number of updates that the group had applied after the last change in this tail."""
         return self.first + len(self.changes)
 
     def between(self, first: int, end: int) -> list[Change]:
-        """Return the changes from one count of updates to another, which are both within this tail."""
+        """Return the updates numbered from ``first`` up to, but excluding, ``end``. This tail must contain them all."""
         return self.changes[first - self.first : end - self.first]
 
     def page(self, size: int) -> Tail:
-        """Return as many of the first changes as fit into so many bytes, and at least one."""
+        """Return a tail with as many of the leading changes as fit into ``size`` bytes, but with at least one."""
         for count, change in enumerate(self.changes):
             size -= _size(change)
             if size < 0 and count:

@@ -23,21 +23,22 @@ from vsync.tools.logs.file_thread import FileThread
 
 STDIN: Final = Path("/dev/stdin")
 STDOUT: Final = Path("/dev/stdout")
-"""These names work on every platform."""
+"""The paths that stand for standard input and output. We recognize them on every platform."""
 READER_SECONDS: Final = 60
-"""How long a named pipe may be without a reader."""
+"""How long a backup waits for another process to open its named pipe for reading."""
 PIECE_BYTES: Final = 1 << 20
 
 
 def is_stream(path: Path) -> bool:
-    """Whether this names a pipe, a character device, or a descriptor of this process."""
+    """Return whether ``path`` names a pipe, a character device, or a file descriptor of this process."""
     return _descriptor_of(path) is not None or (os.path.exists(path) and (path.is_fifo() or path.is_char_device()))
 
 
 def open_descriptor(path: str | Path, flags: int) -> int:
-    """An ``opener`` for ``open`` that refuses terminals.
+    """Open ``path`` and return its file descriptor, for use as the ``opener`` of ``open``.
 
-    An inherited descriptor is duplicated. Opening it again fails for a socket, and for the pipe of another user.
+    Raises ``StorageError`` for a terminal, since a backup is binary. A path such as ``/dev/stdout`` is duplicated
+    rather than opened again, because reopening fails for a socket, and for another user's pipe.
     """
     inherited = _descriptor_of(Path(path))
     descriptor = os.open(path, flags) if inherited is None else os.dup(inherited)
@@ -51,9 +52,10 @@ def open_descriptor(path: str | Path, flags: int) -> int:
 
 @contextlib.asynccontextmanager
 async def spooled_to(path: Path) -> AsyncIterator[IO[bytes]]:
-    """Yield a temporary file, and write it to the stream if the block succeeds. Raise ``StorageError``.
+    """Yield a temporary file, and copy its content to the stream at ``path`` if the ``async with`` body succeeds.
 
-    The stream is opened first, so that after a failure its reader sees the end, and does not wait.
+    The stream is opened first, so that after a failure its reader sees the end of the stream, and does not wait
+    forever. Raises ``StorageError`` if the stream or the temporary file cannot be written.
     """
     with FileThread() as thread:
         opened = contextlib.ExitStack()
