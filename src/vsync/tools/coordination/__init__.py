@@ -1,4 +1,4 @@
-"""The remaining tools: who leads, what time it is, when things run, and where processes run.
+"""Tools for coordination: who leads, what time it is, when things run, and where processes run.
 
 Each module is one tool and can be read alone; only the scheduler uses another one, the clock. Several rest on one fact:
 all members of a group see the same views, so they agree on who is oldest without a message, and on who takes over when
@@ -23,14 +23,14 @@ Tools that are added to a service:
   each request. The settings of a node are in ``vsync.node``.
 - ``migration``: ``Migration``: a new process takes over the rank of a member, and its deferred requests.
 
-Being oldest is not enough to lead. The node of the leader a is partitioned, the others exclude it, and b becomes the
-oldest; but a has seen no new view, and still has rank 0. So a leader runs under its node's lease, which ends before the
+Being oldest is not enough to lead. Suppose that leader A is cut off, the others exclude it, and B becomes the
+oldest. But A has seen no new view, and still has rank 0. So a leader runs under its node's lease, which ends before the
 others can exclude it, and its block is then interrupted with ``LockLost``.
 
 The scheduler removes an action only after it has run. In the other order, an oldest member that failed between the two
 steps would lose the action. In this order the next member runs it again, so actions run at least once.
 
-A successor does not simply join while the old member leaves. If a, b and c divide keys by rank, and d replaces a in
-that way, then b and c both move up and d comes last, so every key changes its owner. Instead d joins without a rank,
-and one GBCAST gives it that of a.
+A successor does not simply join while the old member leaves. If A, B and C divide keys by rank, and D replaces A in
+that way, then B and C both move up and D comes last, so every key changes its owner. Instead D joins without a rank,
+and one GBCAST gives it the rank of A.
 """

@@ -1,8 +1,9 @@
-"""The commands of a launcher: each leads a session of the operating system, so that it can be stopped as a whole.
+"""Starts and stops a launcher's commands. Each leads a POSIX session, so that it can be stopped with its children.
 
-A shell passes no signal on to the program for which it waits, so the command's children need signals of their own. Its
-process group does not have them all: ``timeout`` and a shell with job control make further groups. They stay in the
-session, though. No system call signals a session, so its groups are looked up in ``/proc``, where there is one.
+A shell does not forward signals to the program that it waits for, so the command's children need signals of their own.
+Signalling the command's process group is not enough, because ``timeout`` and a shell with job control create further
+groups. Those groups stay in the session, though. No system call signals a whole session, so its groups are looked up in
+``/proc``, where that exists.
 """
 
 from __future__ import annotations
@@ -24,7 +25,10 @@ PROCESSES: Final = Path("/proc")
 
 
 async def start(words: Sequence[str]) -> Process:
-    """Start a command. Raises ``OSError``."""
+    """Start the command line ``words`` as a subprocess in a new POSIX session.
+
+    Raises ``OSError`` if it cannot start.
+    """
     return await asyncio.create_subprocess_exec(*words, stdin=DEVNULL, start_new_session=True)
 
 
@@ -35,7 +39,10 @@ async def wait_for(command: Process) -> None:
 
 
 async def stop(command: Process) -> None:
-    """End a running command and what it has started. What a command has left behind when it ended by itself stays."""
+    """Stop a running command and the processes that it has started: with SIGTERM, and with SIGKILL if they linger.
+
+    If the command has already exited, this does nothing, even if its children still run.
+    """
     if command.returncode is not None:
         return
     if not hasattr(os, "killpg"):  # on Windows, where no program can refuse this
@@ -58,7 +65,7 @@ async def stop(command: Process) -> None:
 
 
 def _signal_session(session: int, number: int) -> bool:
-    """Send a signal to each process of a session once, and return whether any got it."""
+    """Send the signal ``number`` to each process of a POSIX session, and return whether any process received it."""
     has_reached_any = False
     for group in _running_groups(session):
         with contextlib.suppress(ProcessLookupError, PermissionError):
@@ -68,9 +75,10 @@ def _signal_session(session: int, number: int) -> bool:
 
 
 def _running_groups(session: int) -> set[int]:
-    """Return the process groups of a session that have more than zombies. Without Linux's ``/proc``, its first group.
+    """Return the ids of the process groups in a POSIX session that still have a live process.
 
-    An orphan stays a zombie for good if the launcher is process 1 of a container, and a signal would still reach it.
+    Zombies do not count. If the launcher is process 1 of a container, an orphan stays a zombie forever, and signalling
+    it would still succeed. Without Linux's ``/proc``, the result is just the group of the session's leader.
     """
     if not (PROCESSES / str(os.getpid()) / "stat").exists():
         return {session}

@@ -39,7 +39,7 @@ from vsync.types import Address
 
 NAME: Final = OWN + "launchers"
 BACKOFF_SECONDS: Final = (0.1, 10)
-"""The pause before a restart doubles from the first to the second, while a program fails soon after its start."""
+"""The shortest and the longest pause before a restart. The pause doubles while a program keeps failing quickly."""
 ENDED_MAX: Final = 1000
 """How many exit statuses a launcher remembers."""
 STOPPING_LOAD: Final = 1 << 30
@@ -48,7 +48,7 @@ STOPPING_LOAD: Final = 1 << 30
 
 @define
 class _Run:
-    """One run of a program. The expiry of ``scope`` stops it."""
+    """The state of one run of a launched program. To stop the program, make the timeout ``scope`` expire."""
 
     is_detached: bool = False  # whether ``launch`` has started it, so that nobody learns how it ends
     scope: asyncio.Timeout | None = None
@@ -58,7 +58,7 @@ class _Run:
 
 
 class _Exited(Exception):
-    """A function has called ``sys.exit`` with this status, which is not 0."""
+    """Raised in place of ``SystemExit`` when a launched function exits with a ``status`` other than 0."""
 
     def __init__(self, status: int) -> None:
         super().__init__(f"the program has exited with the status {status}")
@@ -66,7 +66,10 @@ class _Exited(Exception):
 
 
 async def _without_exit(program: Work) -> None:
-    """``SystemExit`` would end the event loop, and with it the launcher and all other programs."""
+    """Run ``program``, and turn its ``sys.exit`` into a normal return, or into ``_Exited`` if the status is not 0.
+
+    ``SystemExit`` would otherwise end the event loop, and with it the launcher and all other programs.
+    """
     try:
         await program()
     except SystemExit as error:
@@ -133,7 +136,8 @@ class Launcher(Service):
         self._member.entries.always_served |= {"start", "run", "wait"}  # ``_launch`` refuses, and says why
 
     async def __aenter__(self) -> Self:
-        self.node._conduct.note_belonging()  # a ``Service`` does not in a group of vsync's own, such as an election's
+        # A ``Service`` skips this call in vsync's own groups, such as an election's.
+        self.node._conduct.note_belonging()
         return await super().__aenter__()
 
     def _known(self, name: str) -> str:
@@ -268,7 +272,8 @@ class Launched:
         if not self._waiting or self._waiting.done():
             with inside(()):  # the next wait may be in another session
                 self._waiting = start_task(self._launcher.call("wait", (self._id, False), returns=int))
-            self._waiting.add_done_callback(lambda task: task.cancelled() or task.exception())  # all may have given up
+            # Retrieve any exception, since all waiting callers may have given up.
+            self._waiting.add_done_callback(lambda task: task.cancelled() or task.exception())
         waiting = self._waiting
         async with until_next_loss(self._launcher.node):
             await asyncio.wait([waiting])
@@ -286,7 +291,7 @@ class Launched:
 
 
 async def start_program(node: Node, program: str, *arguments: str, at: str = "") -> Launched:
-    """Like ``launch``, but with arguments, and with a handle to stop the program or wait for its exit status.
+    """Start a registered program with arguments at a ``Launcher``, and return a handle to stop it or wait for it.
 
     Args:
         node: An open node.
@@ -320,11 +325,18 @@ def _takes(program: Callable[..., object] | Sequence[object], arguments: list[st
 
 
 class _Starting(Counter[Address]):
-    """How many starts one process has in flight at each launcher. The loads that it has read may lack them."""
+    """Counts one process's unanswered requests to start a program, by launcher.
+
+    They are added to the loads that the launchers report, which may not include them yet.
+    """
 
 
 async def _at_least_loaded(node: Node, program: str, at: str, start: Callable[[Address], Awaitable[T]]) -> T:
-    """Try the launchers that have a program, from the least loaded on, until one has room for it."""
+    """Call ``start`` with the least loaded launcher that has ``program``, and return the result.
+
+    If that launcher is full or stopping, the next least loaded one is tried. A nonempty ``at`` restricts the choice to
+    the node with that address.
+    """
     starting = Caller.of(await node._running()).share(_Starting)
     replies = await Client(node, NAME).ask("load", program, returns=int)
     loads = {sender: load for load, sender in replies if at in ("", node.address_of(sender))}

@@ -37,7 +37,7 @@ class News(Generic[T]):
         self._name = f"{OWN}news {subject}"
 
     async def post(self, body: T, *, ordered: bool = True) -> None:
-        """Publish to the current subscribers, if any, at most once and without waiting. A failure may lose it.
+        """Send a posting to the current subscribers, without waiting. It arrives at most once: a failure may lose it.
 
         Args:
             body: The posting.
@@ -51,7 +51,7 @@ class News(Generic[T]):
         try:
             await (self.node.abcast if ordered else self.node.cbcast)(self._name, body)
         except NoGroup:
-            raw(body)  # what cannot be sent is refused, whoever subscribes
+            raw(body)  # refuse a body that cannot be encoded, even without subscribers
 
     @contextlib.asynccontextmanager
     async def subscribe(self) -> AsyncIterator[AsyncIterator[Message[T] | Unreadable]]:
@@ -69,7 +69,7 @@ class News(Generic[T]):
             async with until_next_loss(self.node):
                 caller = Caller.of(await self.node._running())
                 joined = caller.share(_Subscriptions)
-                if self._name in joined:  # a process joins a group once, so this takes another
+                if self._name in joined:  # a process can join a group only once, so spawn another process
                     node = await block.enter_async_context(self.node.spawn())
                 else:
                     node = self.node
@@ -83,11 +83,11 @@ class News(Generic[T]):
 
 
 class _Subscriptions(set[str]):
-    """The groups of subjects that one process is in, or is joining or leaving."""
+    """The names of the news groups that one process is in, or is joining or leaving."""
 
 
 class _Postings(Generic[T]):
-    """The postings of a subscription. Unlike a generator, it survives a read that is cancelled."""
+    """The async iterator over a subscription's postings. Unlike a generator, it survives a read that is cancelled."""
 
     def __init__(self, node: Node, group: Group[T], caller: Caller, subject: str) -> None:
         self._node, self._group, self._caller, self._subject = node, group, caller, subject
