@@ -2,7 +2,7 @@
 
 ``await stock.put("sold", 3)`` travels as a request to the entry "update map stock", with a body of seven fields. The
 person who debugs wrote the call and has never seen the fields, so ``describe_request`` gives ``stock.put("sold", 3)``.
-It also tells such calls from the requests that the tools make by themselves, such as the renewal of a session.
+It also separates such calls from the requests that the tools make by themselves, such as the renewal of a session.
 
 The requests come from files and from other releases. One that cannot be decoded as expected is shown as it is.
 """
@@ -26,7 +26,7 @@ from vsync.tools.rpc.client import SIGNAL
 from vsync.tools.rpc.envelopes import Answer, Answers, Ask, is_envelope
 
 CHARACTERS_MAX: Final = 200
-"""A value is cut after so many characters, unless the caller asks for all of it."""
+"""The length at which the text of a value is truncated by default."""
 
 _MAP_CHANGE: Final = map_data.Put | map_data.Transact | map_data.EditingTransact | map_data.DeletePrefix
 _MAP_QUERY: Final = map_data.Get | map_data.Scan
@@ -49,7 +49,7 @@ class Call:
         keywords: The keyword arguments that differ from their defaults.
         is_internal: Whether a tool made this request for purposes of its own.
         result_of: Gives what the call returns, from the encoded reply of a member.
-        result_name: What that is, if a reader could take it for a value that the application has stored.
+        result_name: A label for the result, such as "token", if a reader could mistake it for a stored value.
         may_continue: Whether the call may need more than this one request, as a ``take`` does that gets no job.
     """
 
@@ -62,7 +62,10 @@ class Call:
     may_continue: bool = False
 
     def text(self, *, with_bodies: bool = True, characters_max: int | None = CHARACTERS_MAX) -> str:
-        """Return ``stock.put("sold", 3)``; or without bodies, ``stock.put(...)``."""
+        """Format the call as Python source, such as ``stock.put("sold", 3)``.
+
+        If ``with_bodies`` is False, the arguments are hidden: ``stock.put(...)``.
+        """
         if not with_bodies:
             return f"{self.name}({'...' if self.arguments or self.keywords else ''})"
         given = [value_text(value, characters_max) for value in self.arguments]
@@ -70,7 +73,7 @@ class Call:
         return f"{self.name}({', '.join(given)})"
 
     def result_text(self, reply: bytes, characters_max: int | None = CHARACTERS_MAX) -> str:
-        """Return what the call returns if a member sends this reply."""
+        """Format the value that this call returns to the application if a member sends the encoded ``reply``."""
         try:
             return value_text(self.result_of(reply), characters_max)
         except UNREADABLE:
@@ -78,7 +81,10 @@ class Call:
 
 
 def answers_in(body: bytes) -> list[Answer]:
-    """Return the replies and the errors in the body of a message."""
+    """Return the replies and errors that a message's ``body`` carries.
+
+    The list is empty for any other kind of message.
+    """
     match envelope_in(body):
         case Answer() as answer if answer.what != "null":
             return [answer]
@@ -90,7 +96,11 @@ def answers_in(body: bytes) -> list[Answer]:
 def reply_text(
     call: Call, answer: Answer, *, with_bodies: bool = True, characters_max: int | None = None, is_named: bool = False
 ) -> tuple[str, str]:
-    """Return a reply and its call in words: ``the reply 8``, ``total.add(7)``. ``is_named`` calls a revision one."""
+    """Return a pair of texts that describe a reply and its call, such as ``the reply 8`` and ``total.add(7)``.
+
+    With ``is_named``, a result that could be mistaken for a stored value gets a label, as in ``the reply (token 5)``.
+    If ``with_bodies`` is False, all values are hidden.
+    """
     request = call.text(with_bodies=with_bodies, characters_max=characters_max)
     if not with_bodies:
         return "an error" if answer.what == "error" else "a reply", request
@@ -101,7 +111,7 @@ def reply_text(
 
 
 def envelope_in(body: bytes) -> Ask | Answer | Answers | None:
-    """Return the request or the answer that the body of a message is; None if it is no message of a tool."""
+    """Decode a message's ``body`` as a request or an answer of the toolkit. Return None if it is neither."""
     try:
         envelope: Ask | Answer | Answers | None = None
         if body and is_envelope(body):
@@ -112,13 +122,20 @@ def envelope_in(body: bytes) -> Ask | Answer | Answers | None:
 
 
 def is_internal(body: bytes) -> bool:
-    """Return whether the application never sees a body: it is a reply, or a request that a tool makes by itself."""
+    """Return whether a message's ``body`` is the toolkit's own traffic, rather than something the application has sent.
+
+    That is so for every reply, and for requests that a tool makes by itself, such as the renewal of a session.
+    """
     envelope = envelope_in(body)
     return describe_request(envelope).is_internal if isinstance(envelope, Ask) else envelope is not None
 
 
 def body_text(body: bytes, *, with_bodies: bool = True, characters_max: int | None = CHARACTERS_MAX) -> str:
-    """Return any one body of a message in words: a request as its call, an answer as such, and else its value."""
+    """Describe a message's ``body`` for a human reader.
+
+    A request is shown as the call that made it, an answer as "the reply ..." or "the error ...", and any other body as
+    its value. If ``with_bodies`` is False, all values are hidden.
+    """
     match envelope_in(body):
         case Ask() as ask:
             return describe_request(ask).text(with_bodies=with_bodies, characters_max=characters_max)
@@ -134,7 +151,10 @@ def body_text(body: bytes, *, with_bodies: bool = True, characters_max: int | No
 
 
 def without_session(ask: Ask) -> Ask:
-    """Return the request that a numbered write of a session carries; any other as it is."""
+    """Unwrap a write that was made in a ``Session``, and return the inner request.
+
+    Any other request is returned as it is.
+    """
     if ask.entry == results.WRITE:
         with contextlib.suppress(*UNREADABLE):
             write = decoder_of(results.Write)(ask.body)
@@ -144,7 +164,7 @@ def without_session(ask: Ask) -> Ask:
 
 
 def describe_request(ask: Ask) -> Call:
-    """Return the call that has made a request."""
+    """Reconstruct the application's call, such as ``stock.put("sold", 3)``, from the request that it has sent."""
     ask = without_session(ask)
     body = bytes(ask.body)
     try:
@@ -156,7 +176,7 @@ def describe_request(ask: Ask) -> Call:
     arguments = () if body == b"\xc0" else (Encoded(body),)  # that byte is None, the body of a request without one
     verb, _, item = ask.entry.partition(" ")
     if verb in ("update", "read") and item:
-        # What is left of a map's or a queue's requests is upkeep, such as expiry and the polls of watches.
+        # Any other request to a map or a queue is housekeeping, such as an expiry or the poll of a watch.
         is_upkeep = item.startswith(("map ", "queue "))
         return Call(f"{item}.{verb}", arguments, is_internal=is_upkeep)
     is_internal = ask.entry.startswith((OWN, "wait map ", "wait queue ")) or ask.entry == ATTACH
@@ -195,7 +215,10 @@ def _literal(value: object) -> str:
 
 
 def _call_of_a_tool(entry: str, body: bytes) -> Call | None:
-    """Return the call behind a request to a built-in tool. Raises one of ``UNREADABLE`` if the body is another."""
+    """Reconstruct the call behind a request to a built-in tool, or return None if the request is not recognized.
+
+    Raises one of the errors in ``UNREADABLE`` if ``body`` does not have the type that ``entry`` expects.
+    """
     match entry.split(" ", 2):
         case ["update", "map", name]:
             return _map_update(name, decoder_of(_MAP_CHANGE)(body))
@@ -307,7 +330,11 @@ def _call_of_semaphores(entry: str, body: bytes) -> Call | None:
 
 
 def _call_of_a_transaction(entry: str, body: bytes) -> Call | None:
-    """A transaction's ``get`` and ``put`` first lock their key, and its writes travel together when it commits."""
+    """Reconstruct the call behind a request of a ``Store`` transaction, or return None for any other entry.
+
+    A transaction's ``get`` and ``put`` first lock their key, and its writes are sent together when it commits. So the
+    result is a lock, a read or a commit.
+    """
     if entry.startswith(prefix := stores.lock_entry("")):
         _, key, writes = decoder_of(tuple[Any, str, bool])(body)
         return Call(f"{entry.removeprefix(prefix)}.lock", (key,), _given(for_update=writes))
@@ -334,9 +361,10 @@ class _Source(str):
 
 
 def _table_of_encoded_values(change: bytes) -> dict[str, object] | None:
-    """Return the change of a ``Board`` or a ``Store``, whose values are encoded one by one; None for any other.
+    """Decode ``change`` as an update of a ``Board`` or a ``Store``, for display. Return None if it has another shape.
 
-    An application's own item may have a change of the same shape. So the values say that they were decoded.
+    Such an update is a dict whose values are encoded one by one. An application's own item may have updates of the same
+    shape, so each value is shown as ``encoded(...)``, to make clear that we have decoded it.
     """
     try:
         table = _table(change)
