@@ -324,7 +324,7 @@ def _takes(program: Callable[..., object] | Sequence[object], arguments: list[st
     return True
 
 
-class _Starting(Counter[Address]):
+class _StartsInFlight(Counter[Address]):
     """Counts one process's unanswered requests to start a program, by launcher.
 
     They are added to the loads that the launchers report, which may not include them yet.
@@ -337,7 +337,7 @@ async def _at_least_loaded(node: Node, program: str, at: str, start: Callable[[A
     If that launcher is full or stopping, the next least loaded one is tried. A nonempty ``at`` restricts the choice to
     the node with that address.
     """
-    starting = Caller.of(await node._running()).share(_Starting)
+    starting = Caller.of(await node._running()).share(_StartsInFlight)
     replies = await Client(node, NAME).ask("load", program, returns=int)
     loads = {sender: load for load, sender in replies if at in ("", node.address_of(sender))}
     if not loads:

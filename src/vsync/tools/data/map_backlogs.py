@@ -80,7 +80,7 @@ class Backlogs:
 
         If several backlogs qualify, the one with the longest prefix is returned.
         """
-        return next((backlog for backlog in self._above(prefix) if backlog.start <= revision), None)
+        return next((backlog for backlog in self._matching(prefix) if backlog.start <= revision), None)
 
     def offer(self, row: Row) -> None:
         """Add a change that the map's history is dropping to the backlog of each prefix whose readers may still need
@@ -89,7 +89,7 @@ class Backlogs:
         if not self._by_prefix:
             return
         weight = _weight(row)
-        for backlog in self._above(row.key):
+        for backlog in self._matching(row.key):
             if row.revision > backlog.needed_after:
                 backlog.rows.append(row)
                 backlog.size += weight
@@ -115,7 +115,7 @@ class Backlogs:
             backlog.asked = revision if is_awaited(prefix) else None
         self._lengths = sorted(set(map(len, self._by_prefix)), reverse=True)
 
-    def _above(self, key: str) -> Iterator[Backlog]:
+    def _matching(self, key: str) -> Iterator[Backlog]:
         for length in self._lengths:
             if length <= len(key) and (backlog := self._by_prefix.get(key[:length])):
                 yield backlog

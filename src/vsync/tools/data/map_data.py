@@ -272,14 +272,14 @@ class MapData:
             case Since(prefix, None):
                 self._note_reader(prefix, self.revision)
             case Since(prefix, int(revision)):
-                if not self._keeps(prefix, revision):
+                if not self._has_changes_since(prefix, revision):
                     return Page(None, True, self.revision, self.epoch)
                 self._note_reader(prefix, revision)
                 rows, is_last = page_of(self.history.since(prefix, revision), _size)
         return Page(rows, is_last, self.revision, self.epoch)
 
     def has_changed(self, topic: str, since: int) -> bool:
-        if not self._keeps(topic, since):
+        if not self._has_changes_since(topic, since):
             return True
         self._note_reader(topic, since)  # a watch that is polled with a timeout only waits, and never gets to read
         return any(self.history.since(topic, since))
@@ -362,7 +362,7 @@ class MapData:
     def _keys(self, prefix: str, after: str | None = None) -> Iterator[str]:
         return keys_with(self.rows, prefix, after)
 
-    def _keeps(self, prefix: str, revision: int) -> bool:
+    def _has_changes_since(self, prefix: str, revision: int) -> bool:
         """Return whether this replica can still supply all changes under ``prefix`` after ``revision``."""
         if revision < self.revision - len(self.history.rows):
             return self.history.backlogs.covering(prefix, revision) is not None

@@ -47,7 +47,7 @@ class History:
         self.size += row.size + ROW_BYTES
         while len(self.rows) > self.length_max or self.size > HISTORY_BYTES_MAX:
             oldest = self.rows[self._last + 1 - len(self.rows)]
-            if oldest.following and self._is_spared(oldest.revision + oldest.following):
+            if oldest.following and self._should_keep_transaction(oldest.revision + oldest.following):
                 break
             self._drop_oldest()
 
@@ -69,13 +69,13 @@ class History:
         """
         dropped = self._last - len(self.rows)
         later = range(max(revision, dropped) + 1, self._last + 1)
-        rows = map(self.rows.__getitem__, self._narrowed(later, prefix))
+        rows = map(self.rows.__getitem__, self._candidate_revisions(later, prefix))
         matching = (row for row in rows if row.key.startswith(prefix))
         if revision < dropped and (backlog := self.backlogs.covering(prefix, revision)):
             return chain(backlog.since(prefix, revision), matching)
         return matching
 
-    def _is_spared(self, end: int) -> bool:
+    def _should_keep_transaction(self, end: int) -> bool:
         """Return whether to keep the oldest transaction, although the history exceeds its limits.
 
         ``end`` is the transaction's last revision. The newest transaction is always kept. An older one counts as a
@@ -89,7 +89,7 @@ class History:
         self.size -= row.size + ROW_BYTES
         self.backlogs.offer(row)
 
-    def _narrowed(self, revisions: range, prefix: str) -> Iterable[int]:
+    def _candidate_revisions(self, revisions: range, prefix: str) -> Iterable[int]:
         """Return the ``revisions`` that may have changed a key under ``prefix``.
 
         This uses the index by key if that is cheaper than a scan. Otherwise it returns all ``revisions``, so the caller
