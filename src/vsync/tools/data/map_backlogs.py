@@ -41,7 +41,7 @@ class Backlog:
         self.asked: int | None = asked  # the earliest revision that was asked for in this period
 
     def note(self, revision: int) -> None:
-        """Note that a reader needs the changes after this revision."""
+        """Record that a reader still needs the changes after ``revision``, so that the next cleanup keeps them."""
         self.asked = revision if self.asked is None else min(self.asked, revision)
         self.needed_after = min(self.needed_after, revision)
 
@@ -55,7 +55,9 @@ class Backlog:
 
 
 class Backlogs:
-    """The backlogs of one replica, by prefix."""
+    """The changes that one replica of a map retains beyond its history for slow watches, in one backlog per key
+    prefix.
+    """
 
     def __init__(self) -> None:
         self.size = 0

@@ -127,7 +127,10 @@ class Remembered(Struct, frozen=True, array_like=True, gc=False):
 
 
 class Put(Struct, array_like=True, gc=False, tag=0):
-    """Add a job, unless one with this key is in the queue. An ``attempts_max`` of 0 is no limit."""
+    """An update that adds a job, unless a job with the same ``key`` is in the queue.
+
+    ``attempts_max=0`` means no limit.
+    """
 
     body: bytes
     priority: int

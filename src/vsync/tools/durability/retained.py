@@ -104,7 +104,7 @@ class RetainedItems:
 
 
 def retained_name(item: str) -> str:
-    """Return the name that a retained item has among the states of its service."""
+    """Return the name under which a service lists a logged ``item`` that it preserves without having a tool for it."""
     return f"{RETAINED} {item}"
 
 

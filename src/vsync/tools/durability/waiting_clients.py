@@ -44,7 +44,7 @@ class WaitingClients:
         return node
 
     def release_due(self) -> None:
-        """Answer the clients that have waited long enough, or whose node has a member again."""
+        """Answer the held requests of each node that has now stayed up long enough, or that has a member again."""
         for node, requests in list(self._waiting.items()):
             # A reply to a site that has crashed again would be logged as a multicast without destinations.
             if not self._must_wait(node) and str(requests[0].sender.at) in self._member.service.node.status()["sites"]:
