@@ -38,6 +38,26 @@ contradictory delivery orders, for the prefilter and for `survivors/`.
 `histories/` checks what *clients* saw, such as linearizability. The trace format is in `vsync.traces`. Liveness is
 checked in `vsync.testing.campaign.progress`, and `vsync.modelcheck.validation` has TLC check traces against the
 specification itself.
+
+These terms are used throughout the package:
+
+- A *gap* is a position in the log of a process at which events may be missing. A gap at position 0 means that the log
+  *begins late*. A log *ends early* if its last events may be missing. An *end mark* is the last line of a whole log.
+- A *span* is the part of one process's log that lies in one view of a group. A span with view number 0 is a part that
+  lies outside all views, for example before the first install.
+- A *move* is the change of a process from one view directly to another.
+- A *compact trace* stores a trace as arrays of numbers. There, a message is an integer, usually called `m`.
+- A *route* is the group, the list of destinations and the primitive of a message. A message *to a list* was multicast
+  to a list of processes and groups, and not to one group.
+- A *profile* is the set of guarantees that one kind of system promises.
+- A *finding* is the outcome for one guarantee in one group. A guarantee is *exercised* if the trace has a situation in
+  which the guarantee could have been violated. Each such situation is a *case*.
+- A *conflict* is an apparent violation that missing events could explain. It leaves the trace *undecided*.
+- A delivery is *excused* if no log has its multicast, but the multicast may be in a missing part of a log.
+- A *suspect* is a message that may be involved in a violation, according to the prefilter.
+- An *excerpt* is a copy of a trace with only those spans that have no gap.
+- A *minimised* trace has been shrunk by `vsync explain --minimise` to the few events that show one violation.
+- A *pass* is one check of a trace under one assumption about the missing lines.
 """
 
 from vsync.check import guarantees  # noqa: F401 (first, because it registers the checkers in their order)

@@ -1,4 +1,4 @@
-"""`check_file`, which takes what `vsync check` takes, and hands it to the checker of traces or to those of histories.
+"""Provides `check_file`, the Python equivalent of `vsync check`, for both traces and client histories.
 
 This module is public, with the names in `__all__`.
 """

@@ -1,12 +1,12 @@
-"""Finds the logs that do not show their own start or end, and so may have been cut there.
+"""Finds the logs that may have been truncated at the start or the end, because nothing proves that they are whole.
 
 Suppose that rotation has removed the beginning of b's log, which now starts with view 6. The log of a shows that b was
 a member of view 5. Taken literally, b enters view 6 as a newcomer, which is a violation. But a correct run leaves the
 same logs. So a violation counts only if it remains when each such log gets a gap there (`vsync.check.file_check`).
 
-A log shows its start if, in each group, it begins with view 1 or with the view that first admits its process. That
-of a client has no view, so it counts as showing its start if the logs of all members do. A log shows its end by a crash
-or an end mark (`vsync.traces.ends`).
+The start of a log is known to be whole if, in each group, the log begins with view 1 or with the view that first admits
+its process. A client's log has no view, so its start counts as whole if the starts of all members' logs are whole. The
+end of a log is known to be whole if the log ends with a crash or an end mark (`vsync.traces.ends`).
 """
 
 from collections import defaultdict
@@ -33,19 +33,26 @@ ENDS_EARLY: Final = "cut at the end"
 
 
 def may_be_cut(header: Header) -> bool:
-    """Says whether the logs of a trace may lack a beginning or an end that its header does not mention."""
-    writer = header.source.partition(", ")[0]  # that of a counterexample goes on with its model
+    """Returns whether the logs of a trace may have been truncated without its header saying so.
+
+    This is false for a trace from a simulator or a model checker, which writes the whole run. It is also false for a
+    minimised trace, which lacks events on purpose.
+    """
+    writer = header.source.partition(", ")[0]  # the source of a counterexample continues with the name of its model
     return writer not in OF_WHOLE_RUNS and MINIMISED not in header.configuration
 
 
 def without_start(compact: CompactTrace) -> set[str]:
-    """Returns the processes whose logs do not show their start. The views must have the numbers of the file."""
+    """Returns the processes whose logs may have been truncated at the start.
+
+    The views in `compact` must still have the numbers that the file gives them, and not inferred numbers.
+    """
     views = _Views(compact)
     late = {log.name for log in compact.logs.values() if not views.show_start_of(log)}
     clients = {log.name for log in compact.logs.values() if views.is_client(log)}
     if late == clients and len(clients) < len(compact.logs):
         late.clear()
-    has_late_logs = bool(late)  # then all that a sender has logged may be gone, too
+    has_late_logs = bool(late)  # if so, the whole log of a sender may be gone, too
     for m, sender in enumerate(compact.sender):
         name = compact.reported_sender[m] if sender == NOBODY else None
         if not name or not (name in compact.logs or has_late_logs):
@@ -56,9 +63,14 @@ def without_start(compact: CompactTrace) -> set[str]:
 
 
 def without_end(compact: CompactTrace, header: Header, *, has_origins: bool) -> set[str]:
-    """Returns the processes whose logs do not show their end, unless they lack a promised mark, which is known anyway.
+    """Returns the processes whose logs may have been truncated at the end.
 
-    `has_origins` says that the events were taken from other logs, as by an import.
+    A log is known to be whole if it ends with a crash or an end mark. If the header promises end marks, a missing mark
+    is detected elsewhere, and the result is empty. If the header of a merged trace lists the processes whose logs have
+    no end marks, only those processes are considered.
+
+    Pass `has_origins=True` if the events were copied from other logs, as by an import. The end mark then says nothing
+    about the original logs.
     """
     running = {log.name for log in compact.logs.values() if not log.has_crashed}
     if (listed := without_marks(header)) is not None:
@@ -67,12 +79,15 @@ def without_end(compact: CompactTrace, header: Header, *, has_origins: bool) -> 
 
 
 def cut_words(processes: Collection[str], where: str) -> str:
-    """Returns the words that follow "unless" if a violation is explained by logs that begin late, or end early."""
+    """Returns a phrase such as "the logs of a and b are cut at the start".
+
+    `where` is `BEGINS_LATE` or `ENDS_EARLY`. A report prints the phrase after "it is violated unless".
+    """
     return f"the {logs_of(processes)} {'are' if len(processes) > 1 else 'is'} {where}"
 
 
 class _Views:
-    """What all logs together show of the views of each group."""
+    """An index of the views in all logs, for deciding whether the beginning of a log may be missing."""
 
     def __init__(self, compact: CompactTrace) -> None:
         self._compact = compact
@@ -92,13 +107,21 @@ class _Views:
         return self._admitted.get(process, {}).get(group) == 1
 
     def is_client(self, log: Log) -> bool:
-        """Says whether nothing suggests that a process has been a member, or has multicast before its log begins."""
+        """Returns whether a log looks like the log of a client, which has never been a member of a group.
+
+        This is false if the log reports a message as stable although no log has its multicast. The process may then
+        have multicast that message before its log begins.
+        """
         has_changes = any(not isinstance(change, Crashed) for change in log.changes)
         lacks_multicast = any(self._compact.sender[m] == NOBODY for m in log.safe.messages)
         return not (has_changes or lacks_multicast or self._groups_of(log))
 
     def show_start_of(self, log: Log) -> bool:
-        """Says whether the trace has each view up to the first ones of this log, and none of them has its process."""
+        """Returns whether the views in the trace prove that nothing is missing at the start of `log`.
+
+        Suppose that the log begins with view 5 of a group. Its start is whole if the trace has views 1 to 4, and the
+        process is a member of none of them. The same must hold in every group of the process.
+        """
         firsts: dict[str, Installed | Left] = {}
         for change in log.changes:
             if not isinstance(change, Crashed):
@@ -112,7 +135,11 @@ class _Views:
         return bool(firsts) and firsts.keys() >= self._groups_of(log)
 
     def _groups_of(self, log: Log) -> set[str]:
-        """Returns the groups whose views have a process as a member, or whose messages it multicasts or delivers."""
+        """Returns the groups in which the process of `log` is a member of some view, or multicasts or delivers a
+        message.
+
+        Groups of which the trace has no view are left out.
+        """
         compact = self._compact
         routes = {compact.route[m] for column in (log.sent, log.delivered) for m in column.messages}
         used = {compact.routes[route].group for route in routes if compact.routes[route].to is None}

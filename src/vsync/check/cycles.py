@@ -27,22 +27,28 @@ _NO_ENTRY: Final = -1
 
 
 class CycleFinder:
-    """Finds cycles among the message numbers below `messages`."""
+    """Finds contradictions between the orders in which processes have delivered messages.
+
+    Messages are identified by integers. `messages` is the number of messages in the trace.
+    """
 
     def __init__(self, messages: int) -> None:
         self._messages = messages
-        # By message: how many sequences have yet to reach it. At 1 or less, the next one to come takes it. The list is
-        # kept between searches, because there is one for each view, and a new list would cost the whole trace's length.
+        # By message: how many sequences have yet to reach it. If the count is 1 or less, the next sequence that reaches
+        # the message takes it. The list is reused, because there is one search for each view, and allocating a new list
+        # would take time in proportion to the whole trace.
         self._needed: list[int] = []
 
     def cycles(
         self, given: list[array[int]], *, has_duplicates: bool, merged: array[int] | None = None
     ) -> Iterator[list[int]]:
-        """Yields the messages of each cycle. Equal sequences are merged only once.
+        """Merges the sequences in `given` into one order, and yields each cycle that prevents this.
 
-        The messages at even positions are the cycle: each comes before the previous one in some sequence. Each is
-        followed by its successor in that sequence. `has_duplicates` says whether a sequence may have a message twice.
-        The messages are appended to `merged` as they are taken.
+        A cycle is a flat list of pairs of messages. The first messages of the pairs form the cycle: some sequence has
+        each of them before the previous one. The second message of a pair directly follows the first in that sequence.
+
+        `has_duplicates` says whether a sequence may contain a message twice. If `merged` is given, the messages are
+        appended to it in the merged order. Equal sequences are merged only once.
         """
         sequences = [delivered for delivered, _ in groupby(sorted(filter(None, given)))]
         if has_duplicates:
@@ -78,7 +84,10 @@ class CycleFinder:
                 ready = waiting.pop(dropped)
 
     def _count(self, sequences: list[array[int]]) -> list[int]:
-        """Returns how often each message occurs in these sequences. The counts of other messages are stale."""
+        """Returns a list that says, by message number, how often each message occurs in `sequences`.
+
+        The list is reused between calls, so the entries for messages outside `sequences` are meaningless.
+        """
         needed = self._needed
         if needed:
             for delivered in sequences:
@@ -93,13 +102,14 @@ class CycleFinder:
 
 
 class Disputes:
-    """Finds the cycles among the deliveries of some spans, without reading those on which all logs agree.
+    """Finds contradictory delivery orders within views, and skips the deliveries on whose order all logs agree.
 
-    The order within a view counts all that a process delivers meanwhile, to whichever group. With 500 groups, each
-    delivery is in 500 spans. So the logs are merged once, to find the few *disputed* messages, which may be on a cycle.
-    Only spans whose disputed messages form a cycle are read, and only once for all that have the same ones.
+    The order within a view includes everything that a process delivers during that view, to whichever group. With 500
+    groups, each delivery would therefore be read 500 times. Instead, the logs are merged once, to find the few
+    *disputed* messages, which may be on a cycle. The deliveries of a view are read only if its disputed messages form a
+    cycle. Views with the same disputed messages share one result.
 
-    `flags` says for each message whether its order counts.
+    `flags` has one byte for each message, which is nonzero if the order of the message is to be checked.
     """
 
     def __init__(self, finder: CycleFinder, logs: Iterable[Log], flags: bytes) -> None:
@@ -107,11 +117,17 @@ class Disputes:
         self._found: dict[object, list[list[int]]] = {}
 
     def of_span(self, span: Span) -> array[int]:
-        """Returns the disputed messages that a process delivers during a span."""
+        """Returns the disputed messages that one process delivers during one view, which `span` identifies.
+
+        A message is disputed if the logs may disagree about its order.
+        """
         return self._disputed[span.log].between(span.first, span.last)
 
     def cycles(self, spans: Sequence[Span], *, has_duplicates: bool, most: int | None = None) -> list[list[int]]:
-        """Returns the first cycles among all that the processes deliver during these spans."""
+        """Returns cycles in the orders in which the processes deliver messages during `spans`.
+
+        `most` limits the number of cycles. Each cycle has the form that `CycleFinder.cycles` yields.
+        """
         disputed = [*map(self.of_span, spans)]
         key = frozenset(map(bytes, filter(None, disputed))), has_duplicates, most
         if key not in self._found:
@@ -123,10 +139,11 @@ class Disputes:
 
     @cached_property
     def _disputed(self) -> defaultdict[Log, Column]:
-        """The deliveries of the disputed messages.
+        """By log: the deliveries of the messages that may be on a cycle.
 
-        A cycle has to go back in the merged order. So each of its messages lies between two that some process has
-        delivered one after the other, against that order.
+        All logs are first merged into one order. Every cycle has a step that goes backwards in this order. Suppose that
+        a process delivers b directly before a, although the merged order has a first. Then all messages from a to b in
+        the merged order are disputed.
         """
         sequences, merged = [only(self._flags, log.delivered.messages) for log in self._logs], array("I")
         columns: defaultdict[Log, Column] = defaultdict(Column)
@@ -149,7 +166,7 @@ class Disputes:
 
 
 class _Holders:
-    """Records which sequences have each message, and where.
+    """An index of the sequences that contain each message, and of the message's position in them.
 
     Each occurrence of a message is an *entry*: an index into three arrays, which take far less memory than an object
     for each. The entries of one message form a linked list, from `_last` through `_earlier`.
@@ -159,7 +176,7 @@ class _Holders:
         self._sequences = sequences
         self._last: dict[int, int] = {}  # the last entry of each message
         self._number = array("i")  # the index of the entry's sequence
-        self._place = array("i")  # its place in that sequence
+        self._place = array("i")  # the position of the entry in that sequence
         self._earlier = array("i")  # the entry before it with the same message
         for number, delivered in enumerate(sequences):
             for place, m in enumerate(delivered):
@@ -169,8 +186,13 @@ class _Holders:
                 self._place.append(place)
 
     def cycle(self, m: int, places: list[int]) -> tuple[int, list[int]]:
-        """Returns a message on a cycle for which message `m` waits, and the messages that show the cycle."""
-        # By message: the one at which a sequence waits before it can reach it, and the successor of that one there.
+        """Finds the cycle that keeps the merge from taking message `m`.
+
+        `places` has the position at which each sequence continues. Returns one message on the cycle, and the whole
+        cycle in the form that `CycleFinder.cycles` yields.
+        """
+        # By message m: the message at which a sequence waits before it can reach m, and the next message of that
+        # sequence.
         blocked_by: dict[int, Sequence[int]] = {}
         while m not in blocked_by:
             number = self._sequence_short_of(m, places)
@@ -182,7 +204,10 @@ class _Holders:
         return m, [each for pair in on_cycle for each in pair]
 
     def _sequence_short_of(self, m: int, places: list[int]) -> int:
-        """Returns a sequence that has yet to reach a message. There is one, or the message would have been taken."""
+        """Returns the index of a sequence that contains message `m`, but has not yet advanced to it.
+
+        Such a sequence exists, because the merge would otherwise have taken `m`.
+        """
         entry = self._last[m]
         while self._place[entry] < places[self._number[entry]]:
             entry = self._earlier[entry]
@@ -190,7 +215,10 @@ class _Holders:
 
 
 def only(flags: bytes, messages: Sequence[int]) -> array[int]:
-    """Returns the messages whose flag is set; the same array if all are, which saves memory."""
+    """Returns the messages `m` for which `flags[m]` is nonzero.
+
+    If no message is filtered out of an array, the array itself is returned, which saves memory.
+    """
     if len(messages) < LISTED_MAX:
         kept = array("I", [m for m in messages if flags[m]])
     else:

@@ -1,15 +1,17 @@
-"""Compares the logs that have all of a view, on the messages that a gap in another log affects.
+"""Builds excerpts of a trace, so that a gap in one log does not hide a violation among the other logs.
 
-Suppose that c's log begins within view 6, and delivers m before its first install. Normalization then takes m out of
-its view, for all processes. But the logs of a and b have all of view 6, and no line that c has lost can be a delivery
-of theirs. So the views with such messages are checked once more, in an *excerpt*: the trace as it would be if each log
-had lost everything but its whole spans of those views. What is violated there is violated whatever the gaps hide.
+Suppose that c's log begins within view 6, and c delivers m before its first logged install. The view of m is then
+treated as unknown, for all processes. But the logs of a and b have all of view 6, and no line that c has lost can be a
+delivery by a or b. So the views with such messages are checked once more, in an *excerpt*. That is a copy of the trace
+in which each log keeps only those of these views that it has recorded without a gap. A violation in the excerpt is a
+violation whatever the gaps hide.
 
-Of the lines before the first view of a log, an excerpt keeps those that no lost view explains: other logs show their
-message in a view that lacks the process, or that it installs only later.
+A log may have events before its first view. An excerpt keeps such an event only if no lost view can explain it. This is
+the case if other logs show its message in a view that lacks the process, or that the process installs only later.
 
-A view in which a process crashes is in the excerpt, too, if a gap keeps that crash from counting. There the gap
-may be harmless. If it is not, the log ends before the crash, where a skipped message still shows.
+The excerpt also includes a view in which a process crashes, if a gap keeps that crash from counting in the whole trace.
+In the excerpt, the gap may be harmless. Otherwise the log ends before the crash, where a skipped message is still
+detected.
 """
 
 from __future__ import annotations
@@ -28,7 +30,11 @@ from vsync.traces.spans import Span
 
 
 def whole_spans(trace: NormalizedTrace) -> dict[str, list[Span]]:
-    """Returns the spans for the excerpt of each group that needs one."""
+    """Returns, by group, the parts of the logs that are to be checked again in an excerpt.
+
+    Each part is a span: the events of one process in one view. The spans have no gaps themselves, but their views are
+    affected by a gap elsewhere. Groups that need no excerpt are left out.
+    """
     hidden, crashed = trace.hidden, trace.ending.crashed
     if not trace.has_gaps or not hidden.keeps_view:
         return {}
@@ -51,7 +57,12 @@ def whole_spans(trace: NormalizedTrace) -> dict[str, list[Span]]:
 
 
 def _misplaced(trace: NormalizedTrace, spans: list[Span], whole: list[Span]) -> Iterator[Span]:
-    """Yields the spans before the first view of a log, with only the messages of views that cannot have come there."""
+    """Yields the events before the first view of a log that no lost view can explain, as spans.
+
+    Suppose that p's log has a gap, and delivers m before its first install. Normally, a lost install could explain that
+    delivery. But it cannot if the gapless spans in `whole` deliver m in a view that lacks p, or that p installs only
+    later.
+    """
     if not whole or not trace.numbered or {"LocalMonotonicity", "SelfInclusion"} & trace.ending.unpromised:
         return
     routes, route = trace.compact.routes, trace.compact.route
@@ -69,7 +80,10 @@ def _misplaced(trace: NormalizedTrace, spans: list[Span], whole: list[Span]) -> 
 
 
 def _only(span: Span, messages: set[int] | None, last: float) -> Span:
-    """Returns a copy of a span with only its events before a line, and about these messages unless that is None."""
+    """Returns a copy of `span` without its events from line `last` onwards.
+
+    Unless `messages` is None, the copy also lacks the events about all other messages.
+    """
     part = copy.copy(span)
     for kind in ("delivered", "sent", "safe"):
         kept = {*getattr(span.log, kind).between(span.first, last)}
@@ -80,8 +94,13 @@ def _only(span: Span, messages: set[int] | None, last: float) -> Span:
 
 
 def _whole(spans: list[Span], restates_views: bool) -> Iterator[Span]:
-    """Yields the spans in views that have no gap. The last one of a log may have one, and then ends there."""
-    since: dict[Log, int] = {}  # the line of its previous view
+    """Yields the spans that lie in a view and have no gap.
+
+    If the last span of a log has a gap, the part before the gap is yielded. `restates_views` says that a log may repeat
+    its current view, as after a rotation. A span whose install follows a gap is then skipped, since its beginning may
+    be lost.
+    """
+    since: dict[Log, int] = {}  # by log: the line of its previous install
     for span in spans:
         if not span.view.id:
             continue
@@ -97,10 +116,11 @@ def _whole(spans: list[Span], restates_views: bool) -> Iterator[Span]:
 
 
 def in_alternate_views(spans: Sequence[Span]) -> Iterator[list[Span]]:
-    """Yields the spans of every other view, and then those of the rest.
+    """Splits `spans` into two lists, which have alternate views: for example views 5 and 7, and views 6 and 8.
 
-    A log that has all of views 5 and 7 also has the line of view 6 in their excerpt. If it has a gap there, that hides
-    the messages of view 6 again. No log has that line in an excerpt without view 5.
+    Each list is meant for an excerpt of its own. Suppose that a log has all of views 5 and 7, but a gap in view 6. A
+    single excerpt would contain that log's install of view 6, which ends view 5. The gap would then hide the messages
+    of view 6 again. In an excerpt without view 5, the log does not have that install.
     """
     numbers = sorted({span.view.id for span in spans} - {0})
     for half in filter(None, ({*numbers[::2]}, {*numbers[1::2]})):
@@ -110,9 +130,10 @@ def in_alternate_views(spans: Sequence[Span]) -> Iterator[list[Span]]:
 def excerpt(
     compact: CompactTrace, spans: Sequence[Span], *, left_out: Collection[int], uncounted: Container[str] = ()
 ) -> CompactTrace:
-    """Returns a copy of a trace with only these spans of one group, and a gap wherever that leaves out others.
+    """Returns a copy of a trace that has only the given `spans` of one group.
 
-    It lacks the messages that are `left_out`, and the crashes of the `uncounted` processes.
+    Wherever other spans are left out, the copy has a gap. The copy also lacks the messages in `left_out`, and the
+    crashes of the processes in `uncounted`.
     """
     messages = {m for span in spans for m in (*span.delivered, *span.sent)}.difference(left_out)
     part = copy.copy(compact)
@@ -144,7 +165,11 @@ def excerpt(
 
 
 def _add_changes(log: Log, span: Span, *, has_crash: bool) -> None:
-    """Adds the events that begin and end a span to a log, and a gap that stands for the spans after it."""
+    """Appends to `log` the install that begins `span`, and the install, leave or crash that ends it.
+
+    A gap is appended in place of whatever follows, until another span is added. A crash is appended only with
+    `has_crash`.
+    """
     if log.changes and log.changes[-1].line == span.first:
         log.gaps.pop()
     else:

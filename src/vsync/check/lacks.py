@@ -1,8 +1,9 @@
-"""What the log of each process may lack. The guarantees, custom ones too, and the notes of a report all ask `Lacks`.
+"""Records which logs may lack events, and why. All checks and the notes of a report get this from `Lacks`.
 
-The header or a mark may declare a gap, and the end of a file may show that it ends early (`vsync.traces.ends`). The
-other logs can show that, too: a log ends early, or is missing, if its process is a member of a later view than it has
-installed, and has not crashed. `vsync.check.cut_logs` finds the logs that only *may* begin late or end early.
+The header or a line in a log may declare a gap, and the end of a file may show that it ends early
+(`vsync.traces.ends`). The other logs can also show a loss. Suppose that they have a view with p as a member, but p has
+neither installed that view nor crashed. Then p's log ends early, or is missing. `vsync.check.cut_logs` finds the logs
+that only *may* begin late or end early.
 
 A minimised trace lacks most events on purpose, so only what its header declares counts.
 """
@@ -22,39 +23,43 @@ from vsync.traces.rotated import ENDING_EARLY, has_parts, logs_with_gaps, may_la
 from vsync.traces.spans import Span
 
 MINIMISED: Final = "minimised"
-"""In the configuration of a trace from `vsync explain --minimise`: the violated guarantee."""
+"""The key in a header's configuration that marks a trace from `vsync explain --minimise`.
+
+Its value is the violated guarantee.
+"""
 
 
 class Lack(enum.Flag):
-    """Why the log of a process may lack events. It is false if the log is whole."""
+    """The reasons for which the log of a process may lack events. The value is false if the log is whole."""
 
     NOTHING = 0
     DECLARED = enum.auto()
-    """The header says that it may be missing, begin late or end early."""
+    """The header says that the log may be missing, begin late or end early."""
     GAP = enum.auto()
-    """It has a gap, or begins late."""
+    """The log has a gap, or begins late."""
     END = enum.auto()
-    """Its file ends early."""
+    """The file with the log ends early."""
     LOG = enum.auto()
-    """It may have no log, or other logs show the process in a view that its own does not reach."""
+    """The whole log may be missing, or other logs show its process in a view that this log does not reach."""
 
 
 class Lacks:
-    """What the logs of a trace may lack, process by process.
+    """Records, for each process of a trace, whether its log may lack events, and why.
 
     Args:
-        compact: The trace, with the gaps of `note_declared`.
-        header: Its header.
+        compact: The trace, to which `note_declared` has added the gaps that the header declares.
+        header: The header of the trace.
         groups: The spans of each group.
-        ends: Those of the logs that end early.
+        ends: The descriptions of the logs that end early.
         complete: Whether the header or the caller says that the logs are complete.
 
     Attributes:
         by_process: The processes whose logs may lack something, each with the reasons.
-        of_strangers: The same for every process of which the trace has no event. A cut log may have had any of them.
+        of_strangers: The reasons that apply to every process without events in the trace. A truncated file may have had
+            events of any such process.
         complete: Whether the logs are said to be complete, and nothing contradicts that.
-        never_multicast: The messages whose multicasts no lost line can be (`vsync.check.lost_multicasts`).
-        absent_senders: The processes that are no members and have no log, but are named as senders.
+        never_multicast: The messages whose multicasts cannot be among the lost lines (`vsync.check.lost_multicasts`).
+        absent_senders: The processes that are not members and have no log, but are named as senders.
     """
 
     def __init__(
@@ -74,7 +79,7 @@ class Lacks:
         is_minimised = MINIMISED in header.configuration
         if header.incomplete is True:
             self._add(Lack.DECLARED, {*compact.logs, *compact.with_gaps})
-            # A part of a rotated log speaks for its node, and does not declare the logs of other nodes missing.
+            # A part of a rotated log describes only its own node. It does not declare other nodes' logs missing.
             self.of_strangers = Lack.END if has_parts(header) else Lack.DECLARED
         else:
             self._add(Lack.DECLARED, header.incomplete or ())
@@ -97,7 +102,11 @@ class Lacks:
             self._add(Lack.LOG, _behind_their_views(compact, spans))
 
     def inherit(self, whole: Lacks) -> None:
-        """Adds what is known of the whole trace, of which this is a part. The part may lack the views that show it."""
+        """Copies what `whole` knows about missing events into this object, which describes a shortened copy of that
+        trace.
+
+        The shortened copy may lack the views from which the losses were inferred.
+        """
         for process, lack in whole.by_process.items():
             self._add(lack, [process])
         self.never_multicast = whole.never_multicast
@@ -114,16 +123,25 @@ class Lacks:
 
     @property
     def has_lost_lines(self) -> bool:
-        """Whether a header, a mark or a file says that lines of a log are missing."""
+        """Whether lines are known to be missing from some log, according to the header, a recorded gap or a file that
+        ends early.
+        """
         return any(lack & ~Lack.LOG for lack in (self.of_strangers, *self.by_process.values()))
 
     def cut_before_crashes(self) -> dict[str, list[float]]:
-        """Returns where lines may be missing in the logs that end early, but whose crash a supervisor has logged."""
+        """Returns, by process, the position just before its crash, if its log may have lost lines there.
+
+        A supervisor may log the crash of a process. So a log that is known to end early may lack lines although it has
+        a crash.
+        """
         crashed = (log for log in self._compact.logs.values() if log.has_crashed and Lack.END in self.of(log.name))
         return {log.name: [log.changes[-1].line - 0.5] for log in crashed}
 
     def is_excused(self, m: int) -> bool:
-        """Says whether the multicast of a message is missing, and may be in a missing part of a log."""
+        """Returns whether no log has the multicast of message `m`, but the multicast may be in a missing part of a log.
+
+        Delivering such a message is not a violation.
+        """
         if self._compact.sender[m] != NOBODY or m in self.never_multicast:
             return False
         sender = self._compact.reported_sender[m]
@@ -142,11 +160,17 @@ class Lacks:
         return [m for m, sender in enumerate(senders) if sender == NOBODY] if NOBODY in senders else []
 
     def senders_of(self, messages: Iterable[int]) -> set[str]:
-        """Returns the senders that the receivers of these messages name."""
+        """Returns the senders of `messages`, as the deliveries report them.
+
+        Deliveries that name no sender are ignored.
+        """
         return {*filter(None, map(self._compact.reported_sender.__getitem__, messages))}
 
     def records_multicasts(self) -> bool | None:
-        """Says whether the system records multicasts, or only deliveries; None if the trace does not show that."""
+        """Returns whether the traced system logs its multicasts, and not only its deliveries.
+
+        The result is None if the trace does not show which is the case.
+        """
         compact = self._compact
         if compact.kinds[Multicasted.kind]:
             return True
@@ -160,9 +184,11 @@ class Lacks:
         return all(names.isdisjoint((None, log.name)) for log, names in named.items()) or None
 
     def may_go_to_lists(self) -> set[int]:
-        """Returns the excused messages that may have been addressed to a list of destinations.
+        """Returns the messages whose multicasts may be lost, and may have gone to a list of destinations instead of a
+        group.
 
-        Only the multicast has the list. The delivery of such a message looks like one in the default group.
+        Only the multicast event has that list. The delivery of such a message looks like a delivery in the default
+        group.
         """
         compact, records = self._compact, self.records_multicasts()
         if records is False or (records is None and not self.has_lost_lines):
@@ -175,8 +201,11 @@ class Lacks:
 
 
 def note_declared(compact: CompactTrace, header: Header) -> None:
-    """Adds a gap at the beginning of each log that the header declares incomplete, unless it lacks only its end."""
-    if MINIMISED in header.configuration:  # it marks the messages that gaps affect
+    """Adds a gap at the beginning of each log that the header declares incomplete.
+
+    A log that is declared to lack only its end gets no gap. A minimised trace is left unchanged.
+    """
+    if MINIMISED in header.configuration:  # its events say themselves how gaps affect them
         return
     names = logs_with_gaps(header) if header.incomplete is True else header.incomplete or ()
     for name in compact.logs if names is None else names:
@@ -185,13 +214,16 @@ def note_declared(compact: CompactTrace, header: Header) -> None:
 
 
 def members_without_log(compact: CompactTrace) -> frozenset[str]:
-    """Returns the members of views that have no events."""
+    """Returns the processes that are members of some view, but have no events in the trace."""
     views = {change.view for log in compact.logs.values() for change in log.changes if isinstance(change, Installed)}
     return frozenset(name for view in views for name in view.members).difference(compact.logs)
 
 
 def _behind_their_views(compact: CompactTrace, spans: list[Span]) -> Iterator[str]:
-    """Yields the members of a group whose logs are missing, or end before one of their views."""
+    """Yields each member of a group's views whose log is missing, or ends before one of those views.
+
+    A process that has crashed or has left the group is not yielded.
+    """
     # By process: the view in which its log ends. One that has left the group is behind no view.
     reached = {span.log.name: span.view.id or inf for span in spans}
     for view in {span.view for span in spans}:

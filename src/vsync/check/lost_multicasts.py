@@ -3,18 +3,19 @@
 Suppose that a delivers m from b in view 1, and b's log has all of view 1 and ends in view 2. That log may lack lines,
 but only those of view 2 or later, and a message is delivered in the view of its multicast. So no loss explains m.
 
-A lost multicast needs a *place* in the log of its sender: a gap, or a start or an end that may be missing. The place
-comes before the sender's own delivery. If the system promises that messages are delivered in the view of their
-multicast, and the deliveries name a group, more is known:
+A lost multicast needs a *place* in the log of its sender, that is, a position at which lines may be missing. This is a
+gap, or a start or an end that may be truncated. The place must come before the sender's own delivery of the message.
+More is known if the deliveries name a group, and the system promises to deliver messages in the view of their
+multicast:
 
 - The place lies in that view.
-- It comes before the sender delivers an answer: something that a process has multicast after delivering the message.
-- Whoever ends the view with the message has what the sender had at that place. Whoever ends it with an answer has the
-  message. Both follow from ReliableCausal.
-- If the sender reaches the next view, it has delivered the message, and so has whoever goes there with it.
+- The place comes before the sender delivers an *answer*: a message that some process has multicast after delivering m.
+- A process that has delivered m by the end of the view has also delivered what the sender had at that place. A process
+  that has delivered an answer by then has also delivered m. Both rules follow from ReliableCausal.
+- If the sender reaches the next view, it has delivered m, and so has every process that goes to that view with it.
 
-An earlier place gives the message fewer causes, so only the earliest is tried. Deliveries that name no group may be of
-a message to a list, which a client may send at any time.
+An earlier place gives the message fewer causes, so only the earliest place is tried. A delivery that names no group may
+belong to a message to a list of destinations, which a client may send at any time.
 """
 
 from __future__ import annotations
@@ -35,26 +36,32 @@ from vsync.traces.spans import Span, by_view
 _FIX_THE_VIEW: Final = frozenset({"SendingViewDelivery", "LocalMonotonicity", "SelfInclusion"})
 """Together, these guarantees say where in the log of its sender the multicast of a message stands."""
 _GO_TOGETHER: Final = frozenset({"AgreementOnSuccessors", "Atomicity", "SenderIntegrity", "VirtualSynchrony"})
-"""By these, all who go from a view to the next have the messages of each sender that is in both."""
+"""Together, these guarantees make every survivor of a view deliver the messages of every other survivor."""
 _NODE: Final = "vsync node"
 
 Unshown = Callable[[], tuple[Collection[str], Collection[str]]]
-"""Returns the processes whose logs do not show their start, and those whose logs do not show their end."""
+"""A function that returns the processes whose logs may be truncated at the start, and those whose logs may be at the
+end.
+"""
 
 
 class _InView(NamedTuple):
-    """A view of a group, as the spans of the processes that have installed it."""
+    """One view of a group, with the span (the events in that view) of each process that has installed it."""
 
     group: str
     spans: Sequence[Span]
     following: Sequence[Span]
-    """Those of the view with the next number."""
+    """The spans of the view with the next number."""
 
 
 def senders_without_log(trace: NormalizedTrace, header: Header) -> set[str]:
-    """Returns the senders of missing multicasts that have no log, unless that is known or excused for another reason.
+    """Returns the processes that deliveries name as senders, but whose logs seem to be missing from the trace.
 
-    A vsync node has one log for all of its processes. So if that log is there, none of them lacks one.
+    Processes that are already known to lack events are left out. The result is empty if the trace already allows for
+    the loss of any unknown process's log.
+
+    A vsync node writes one log for all of its processes. So if the node's log is there, none of its processes counts as
+    missing.
     """
     compact, lacks = trace.compact, trace.lacks
     if lacks.of_strangers:
@@ -67,7 +74,12 @@ def senders_without_log(trace: NormalizedTrace, header: Header) -> set[str]:
 
 
 def without_place(trace: NormalizedTrace, unshown: Unshown) -> set[int]:
-    """Returns the messages whose senders' logs may lack lines, but none that could be their multicast."""
+    """Returns the messages whose missing multicasts cannot be among the lost lines.
+
+    The senders' logs may lack lines, but not at any position where the multicast could have been. Delivering such a
+    message is therefore a violation. `unshown` returns the processes whose logs may be truncated at the start and at
+    the end.
+    """
     compact = trace.compact
     knows_senders = "SenderIntegrity" not in trace.ending.unpromised
     excused = {*trace.lacks.excused()}
@@ -93,7 +105,10 @@ def without_place(trace: NormalizedTrace, unshown: Unshown) -> set[int]:
 
 
 def _by_view(trace: NormalizedTrace, messages: set[int]) -> Iterator[tuple[_InView | None, set[int]]]:
-    """Yields the messages with the view in which they must have been multicast, or with None if that is unknown."""
+    """Groups `messages` by the view in which they must have been multicast, and yields each view with its messages.
+
+    The last pair has None in place of a view, and the messages whose view is unknown.
+    """
     left = {*messages}
     if trace.numbered and _FIX_THE_VIEW.isdisjoint(trace.ending.unpromised):
         routes, route = trace.compact.routes, trace.compact.route
@@ -101,7 +116,7 @@ def _by_view(trace: NormalizedTrace, messages: set[int]) -> Iterator[tuple[_InVi
             views = by_view(trace.recorded[group])
             for number, spans in views.items():
                 found = {m for span in spans for m in _certainly_in(span, left)} if number else set()
-                # Components may give their views the same number.
+                # The sides of a partition may give different views the same number.
                 if found and all(span.view == spans[0].view for span in spans):
                     left -= found
                     yield _InView(group, spans, views.get(number + 1, ())), found
@@ -109,7 +124,10 @@ def _by_view(trace: NormalizedTrace, messages: set[int]) -> Iterator[tuple[_InVi
 
 
 def _certainly_in(span: Span, messages: set[int]) -> set[int]:
-    """Returns those of the messages that are delivered in a span, and not after a gap that may hide another view."""
+    """Returns those `messages` that the process of `span` has certainly delivered in the span's view.
+
+    A delivery after a gap does not count if the gap may hide the install of another view.
+    """
     found = messages.intersection(span.delivered)
     has_no_view_between = span.next and span.next.view.id == span.view.id + 1
     if found and not has_no_view_between and (gap := span.first_gap) is not None:
@@ -118,7 +136,13 @@ def _certainly_in(span: Span, messages: set[int]) -> set[int]:
 
 
 def _needed_by(span: Span, lacking: set[int], view: _InView, trace: NormalizedTrace) -> set[int]:
-    """Returns those of the messages that a process could not have ended a view without, had they been multicast."""
+    """Returns the messages in `lacking` that the process of `span` would have had to deliver, had they really been
+    multicast.
+
+    The process has finished `view` without delivering the messages in `lacking`. It would have needed such a message if
+    it has delivered a later message that depends on it. It would also have needed the message if it goes to the next
+    view together with the sender.
+    """
     unpromised, compact = trace.ending.unpromised, trace.compact
     found = set() if "ReliableCausal" in unpromised else _answered(lacking, {*span.delivered}, view)
     if span.next in view.following and _GO_TOGETHER.isdisjoint(unpromised):
@@ -130,7 +154,11 @@ def _needed_by(span: Span, lacking: set[int], view: _InView, trace: NormalizedTr
 
 
 def _answered(messages: set[int], answers: Collection[int], view: _InView) -> set[int]:
-    """Returns those of the messages that a process has delivered before it multicast one of the `answers`."""
+    """Returns those `messages` that are direct causes of one of the messages in `answers`.
+
+    A message is a direct cause if some process delivered it in `view`, and afterwards multicast the answer in the same
+    view.
+    """
     found = set[int]()
     for span in view.spans:
         if (last := next((m for m in reversed(span.sent) if m in answers), None)) is not None:
@@ -141,25 +169,33 @@ def _answered(messages: set[int], answers: Collection[int], view: _InView) -> se
 
 
 class _Places:
-    """The places at which the logs of a trace may lack lines."""
+    """Finds the positions at which each log may lack lines, and decides whether a missing multicast can have been
+    there.
+    """
 
     def __init__(self, trace: NormalizedTrace, unshown: Unshown) -> None:
         self._trace, self._unshown = trace, unshown
         self._deliveries: dict[Log, dict[int, int]] = {}
 
     def not_sent_by(self, process: str, messages: set[int], view: _InView | None) -> set[int]:
-        """Returns the messages that a process cannot have multicast in a view, or at any time if that is None."""
+        """Returns those `messages` whose multicasts cannot be among the lines that the log of `process` has lost.
+
+        `view` is the view in which the messages must have been multicast, or None if that is unknown.
+        """
         if view and process not in view.spans[0].view.members:
             return messages
         log = self._trace.compact.logs.get(process)
         if log is None:
             return set()
         left = self._not_at(log, self._earliest(log, view, (), ()), messages, view)
-        # What a log does not show takes a while to find out, and is seldom needed.
+        # Finding the logs that may be truncated is slow and seldom needed, so it is done only if messages are left.
         return left and self._not_at(log, self._earliest(log, view, *self._unshown()), left, view)
 
     def ended(self, view: _InView) -> Iterator[Span]:
-        """Yields the spans that have all that their processes ever did in a view."""
+        """Yields the spans of the processes whose logs have all their events in `view`.
+
+        Such a log has no gap in the view, and shows that its process has moved on, left or crashed.
+        """
         trace = self._trace
         for span in view.spans:
             log = span.log
@@ -169,9 +205,10 @@ class _Places:
                 yield span
 
     def lacking(self, span: Span, messages: set[int], view: _InView) -> set[int]:
-        """Returns the messages that an ended span lacks, except where that violates VirtualSynchrony by itself.
+        """Returns those `messages` that the process of `span` has not delivered by the end of `view`.
 
-        Then the fault is the missed delivery, and no multicast is blamed for it.
+        A message is left out if another process has delivered it and then installed the same next view. The missed
+        delivery then violates VirtualSynchrony by itself, so the missing multicast is not to blame.
         """
         found = messages.difference(span.delivered)
         if found and span.next and span.next.view.id and "VirtualSynchrony" not in self._trace.ending.unpromised:
@@ -181,7 +218,11 @@ class _Places:
         return found
 
     def _earliest(self, log: Log, view: _InView | None, late: Collection[str], early: Collection[str]) -> float | None:
-        """Returns the first place of a log in a view, if some logs begin `late` or end `early`; None if it has none."""
+        """Returns the first position at which `log` may lack lines during `view`, or None if there is no such position.
+
+        If `view` is None, the whole log is searched. The logs of the processes in `late` are assumed to be truncated at
+        the start, and the logs of those in `early` at the end.
+        """
         first, last = self._time_in(log, view) if view else (-1, inf)
         lack = self._trace.lacks.of(log.name)
         following = bisect_left(log.gaps, first)
@@ -195,7 +236,11 @@ class _Places:
         return min((each for each in places if first <= each <= last), default=None)
 
     def _not_at(self, log: Log, place: float | None, messages: set[int], view: _InView | None) -> set[int]:
-        """Returns the messages that cannot have been multicast at a place of a log."""
+        """Returns those `messages` that the process of `log` cannot have multicast at the position `place` of its log.
+
+        For example, a process cannot multicast a message that it has already delivered. If `place` is None, the log has
+        lost no lines that matter, so all `messages` are returned.
+        """
         if place is None:
             return messages
         if not view:
@@ -214,7 +259,10 @@ class _Places:
         return found
 
     def _time_in(self, log: Log, view: _InView) -> tuple[float, float]:
-        """Returns the lines between which a process may have been in a view."""
+        """Returns the first and last line between which the process of `log` may have been in `view`.
+
+        The range starts at -1 or ends at infinity if it may extend beyond the log.
+        """
         spans, number = self._in_views.get((log, view.group), []), view.spans[0].view.id
         index = bisect_left(spans, number, key=lambda span: span.view.id)
         first = spans[index - 1].first if index else -1

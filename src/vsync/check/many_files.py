@@ -1,8 +1,10 @@
-"""Finds the traces that some names stand for, and checks each. `vsync check` and `check_file` both go through here.
+"""Finds the traces in files, folders and patterns, and checks each.
 
-A name may be that of a file, a folder or a pattern. Files and traces need not match one to one: a file may have several
-traces, and a run may have a log for each node. So `find_logs` reads them all, `vsync.check.runs` says which belong
-together, and only then `check_runs` checks each run, once.
+`vsync check` and `check_file` both use this module.
+
+Files and traces need not match one to one: a file may have several traces, and a run may have a log for each node. So
+`find_logs` reads all files, and `vsync.check.runs` decides which logs belong together. Only then does `check_runs`
+check each run, once.
 """
 
 import contextlib
@@ -54,7 +56,7 @@ class CheckedTrace:
     check_result: CheckResult | None = None
     """None if the file could not be read."""
     error: str = ""
-    """Why the file, or TLC's part of it, could not be checked."""
+    """Why the file could not be checked, either at all or by TLC; "" if there was no error."""
     options: CheckOptions = attrs.field(factory=CheckOptions)
     file_check: FileCheck | None = None
     first_lines: Mapping[str, int] = attrs.field(factory=dict)
@@ -66,14 +68,18 @@ class CheckedTrace:
 
     @property
     def is_file(self) -> bool:
-        """Whether other commands can read it: it is neither standard input nor one of several traces in a file."""
+        """Whether the trace is a file of its own, which other commands can read by its name.
+
+        This is false for standard input, and for one of several traces in a file.
+        """
         return self.file == str(self.path)
 
 
 def check_all(name: str, files: Sequence[tuple[str, Path]], options: CheckOptions) -> CheckResult:
-    """Check the files that a name stands for, and return the result for the trace that decides.
+    """Check all traces in `files`, and return the worst result.
 
-    That is the first one that is violated, or else the first that does not hold, or else the first.
+    The worst result is the first with a violation. If there is none, it is the first that does not hold, or else simply
+    the first. `name` is the folder, pattern or file that the user gave.
 
     Raises:
         InputError: If any of the files is not a valid trace.
@@ -102,9 +108,12 @@ def check_all(name: str, files: Sequence[tuple[str, Path]], options: CheckOption
 def open_files(
     words: Sequence[str], *, of_histories: bool = False, with_steps: bool = False
 ) -> Iterator[list[tuple[str, Path]]]:
-    """Yield the name and path of each file. Pipes are copied to temporary files, so that they can be read twice.
+    """Expand file names, folders and patterns, and yield a list with the display name and the path of each file.
 
-    `with_steps` includes the files `*.steps` of a directory.
+    `words` are the arguments that the user gave. Pipes are copied to temporary files, so that they can be read twice.
+
+    With `of_histories`, folders are searched for client histories instead of traces. With `with_steps`, their `*.steps`
+    files are included.
     """
     with contextlib.ExitStack() as stack:
         files: dict[str, Path] = {}
@@ -119,11 +128,14 @@ def open_files(
 
 @contextlib.contextmanager
 def one_trace(word: str) -> Iterator[tuple[Path, list[Path]]]:
-    """Yield a trace that can be read twice, and the files that it is made of. The logs in a folder are merged.
+    """Yield the path of the single trace in a file or folder, and the list of the files that it was read from.
+
+    `word` is the argument that the user gave. The logs in a folder are merged into a temporary file. The yielded path
+    can be read more than once, even if the input is a pipe.
 
     Raises:
-        InputError: If a folder has no trace, several runs or an invalid log, or if a trace was left out because of
-            its name.
+        InputError: If a folder has no trace, several runs or an invalid log, or if a trace was left out because of its
+            name.
     """
     if not Path(word).is_dir():
         with rereadable(word) as path:
@@ -148,7 +160,10 @@ def one_trace(word: str) -> Iterator[tuple[Path, list[Path]]]:
 
 
 def _how_to_choose(folder: str, first: Run) -> str:
-    """Return the commands that list the runs in a folder, and that draw the first of them."""
+    """Return advice for a user who wants to draw a folder that has several runs.
+
+    The advice names the command that checks all runs, and says how to get the run `first` alone.
+    """
     listing = f"`{command('vsync', 'check', folder)}` checks them all"
     if not all(log.name == str(log.path) for log in first):
         return f"{listing}. To draw one, put it into a file of its own"
@@ -175,7 +190,10 @@ def _how_to_get_a_trace(folder: Path) -> str:
 
 
 def _expand(word: str, of_histories: bool, with_steps: bool) -> list[Path]:
-    """Return the sorted files of a directory or a pattern, or else the one file. Raises InputError if none match."""
+    """Return the files that a command-line argument names: a directory, a pattern or a single file.
+
+    Raises InputError if a directory or a pattern yields no file.
+    """
     path = Path(word)
     if path.is_dir() and of_histories:
         found = histories_in(path)
@@ -195,7 +213,10 @@ def _expand(word: str, of_histories: bool, with_steps: bool) -> list[Path]:
 
 
 def skipped_traces(words: Sequence[str], used: Sequence[Path]) -> Iterator[CheckedTrace]:
-    """Yield an error for each trace in these directories that was left out because of its name."""
+    """Yield an error for each trace that was not read because its name does not end in `.jsonl`.
+
+    The directories among the arguments `words` are searched. `used` are the files that were read.
+    """
     error = "its name does not end in .jsonl: rename it, or name the files instead of their directory"
     for path in sorted({path for word in filter(os.path.isdir, words) for path in candidates_in(Path(word))}):
         if is_misnamed_trace(path) and path.resolve() not in map(Path.resolve, used):
@@ -203,7 +224,10 @@ def skipped_traces(words: Sequence[str], used: Sequence[Path]) -> Iterator[Check
 
 
 def unread_note(words: Sequence[str], named: Iterable[Path | str]) -> str:
-    """Return a note on the visible files in these directories that are neither traces nor `named` elsewhere, or ""."""
+    """Return a note that lists the files which were not read because they are not traces, or "" if there are none.
+
+    The directories among the arguments `words` are searched. Hidden files and the files in `named` are not listed.
+    """
     files = {path for word in filter(os.path.isdir, words) for path in files_below(Path(word)) if not is_trace(path)}
     names = [*map(str, sorted(files.difference(map(Path, named))))]
     if names[UNREAD_MAX:]:
@@ -215,7 +239,10 @@ def unread_note(words: Sequence[str], named: Iterable[Path | str]) -> str:
 
 
 def find_logs(files: Sequence[tuple[str, Path]], scratch: Path) -> list[LogFile]:
-    """Return the logs in these files. Those that share a file are copied to `scratch`, each into one of its own."""
+    """Read `files`, and return a description of each log in them.
+
+    If a file has several logs, each log is copied to a file of its own in the directory `scratch`.
+    """
     logs: list[LogFile] = []
     for name, path in files:
         place = Path(os.path.abspath(name))
@@ -231,7 +258,11 @@ def find_logs(files: Sequence[tuple[str, Path]], scratch: Path) -> list[LogFile]
 
 
 def _surveyed(log: LogFile) -> LogFile:
-    """Read a log. If it is invalid, its check will say why. Raises AnotherTrace if its file has several."""
+    """Return `log` with the details that its file shows, such as its processes and groups.
+
+    An invalid file does not raise, because its later check will report the error. Raises AnotherTrace if the file has
+    several traces.
+    """
     try:
         with without_garbage_collection():
             return surveyed(log)
@@ -249,7 +280,11 @@ def check_runs(
     scratch: Path,
     on_done: Callable[[Run, CheckedTrace], object] = lambda run, result: None,
 ) -> list[CheckedTrace]:
-    """Check each run, and then call `on_done` with its result. An unusable one gets its error as result."""
+    """Check each run, and return the results in the same order.
+
+    `on_done` is called after each run, with the run and its result. If a trace is invalid, its result has the error
+    message.
+    """
     results: list[CheckedTrace] = []
     doubts = doubts_of(runs)
     for run in runs:

@@ -79,7 +79,11 @@ class CheckOptions:
 
 @attrs.frozen(kw_only=True)
 class CheckPlan:
-    """How a trace is checked. `excluded` maps each guarantee that is left out to the reason."""
+    """The settings for checking one trace, combined from its header and the caller's options.
+
+    `excluded` maps each guarantee that is not checked to the reason. `unpromised` are the guarantees that the system
+    does not promise, whether or not the caller asks for them.
+    """
 
     profile: str
     excluded: dict[str, str]
@@ -124,7 +128,7 @@ def plan_for(header: Header, options: CheckOptions) -> CheckPlan:
 
 
 def with_options(header: Header, options: CheckOptions) -> Header:
-    """Returns a header that promises what this one does together with the options."""
+    """Returns a copy of `header` that includes the profile and the added or omitted guarantees of `options`."""
     profile = options.profile or header.profile
     usual = PROFILES[plan_for(header, options).profile]
     more = (name for name in options.guarantees or () if name not in usual)

@@ -40,7 +40,10 @@ FirstEvents = Mapping[tuple[str, str], int]
 
 
 SKIPPED: Final = "a delivery is missing from the log of "
-"""How `unless` begins if a process has skipped a message in its last view. No later event can repair that."""
+"""The start of `Violation.unless` if a process has skipped a message in its last view.
+
+No later event can repair that.
+"""
 _FOLLOWS_AT_END: Final = {
     "ABCASTOrder": ("WeakTotalOrder",),
     "StrongTotalOrder": ("WeakTotalOrder", "ABCASTOrder"),
@@ -49,21 +52,21 @@ _FOLLOWS_AT_END: Final = {
     "Causal": ("ReliableFIFO", "ReliableCausal"),
     "CausalAcrossPrimitives": ("ReliableFIFO", "ReliableCausal", "Causal"),
 }
-"""A conflict at the end follows from one with a guarantee on the right, if they have an event in common."""
+"""By guarantee: the weaker guarantees from whose conflicts its own conflict follows, if the two share an event."""
 _PRESUPPOSED_AT_END: Final = {"ReliableFIFO": "FIFO", "ReliableCausal": "Causal"}
-"""A system that does not promise the order on the right may still deliver a message that it has skipped."""
+"""By guarantee: the order that the system must promise, or else it may still deliver a message that it has skipped."""
 
 
 @attrs.frozen(kw_only=True)
 class Ending:
-    """What is known about the end of some logs, apart from their events.
+    """What is known about the logs apart from their events, for deciding whether their final state is legal.
 
     Attributes:
-        complete: Whether they record every crash and leave.
-        crashed: The processes whose crashes come after a gap, and so end none of their views in the events.
+        complete: Whether the logs record every crash and leave.
+        crashed: The processes whose crashes come after a gap. It is unknown in which view such a process crashed.
         unpromised: The guarantees that the system does not promise, whether or not the caller asks for them.
-        recorded: The kinds of events that the logs would have, if any had happened.
-        lacking_views: If gaps may hide changes of view: the processes whose logs may lack some.
+        recorded: The kinds of events that the system logs, even if none of a kind occurs in this trace.
+        lacking_views: The processes whose logs may lack view changes. It is empty unless a gap may hide a whole view.
     """
 
     complete: bool = False
@@ -78,28 +81,40 @@ class Ending:
         return "VirtualSynchrony" in self.unpromised
 
     def recorded_in(self, group: str) -> frozenset[str]:
-        """Returns the `recorded` kinds for a group. That of the messages which gaps affect lacks views on purpose."""
+        """Returns the kinds of events that the system is known to log in `group`.
+
+        The result is empty for an artificial group that holds the messages whose views a gap hides. Such a group lacks
+        views on purpose.
+        """
         return frozenset() if group.endswith(VIEW_UNKNOWN) else self.recorded
 
     def concerns(self, guarantee: str) -> bool:
-        """Says whether a conflict with this guarantee counts, given what the system promises."""
+        """Returns whether to report an apparent violation of `guarantee` at the end of the logs.
+
+        The result is false only for ReliableFIFO and ReliableCausal, if the system does not promise FIFO or causal
+        order respectively. Such a system may still deliver a message that it has skipped.
+        """
         return _PRESUPPOSED_AT_END.get(guarantee) not in self.unpromised
 
 
 @attrs.frozen(kw_only=True)
 class Finding:
-    """The outcome for one guarantee in one group; for a guarantee about messages alone, in all groups together.
+    """The outcome of checking one guarantee in one group.
+
+    A guarantee that does not depend on views has a single finding for all groups together.
 
     Attributes:
         guarantee: The name of the guarantee.
         status: The outcome.
         group: The group; empty for the default group and for all groups together.
-        cases: How often it was exercised, up to its first violation. For a long trace, this is a lower bound.
+        cases: How often the trace could have violated the guarantee, up to the first violation. For a long trace, this
+            is a lower bound.
         violation: The violation, if there is one.
-        reason: Why it was not checked, or from which other violation it follows.
-        times: How often it was violated. Only `check_file` counts this.
-        conflict: The conflict at the end of the logs, if there is one. In complete logs it is also the `violation`, and
-            so is a skipped message in any; otherwise the guarantee is undecided, and counts as not checked.
+        reason: Why the guarantee was not checked, or from which other violation this one follows.
+        times: How often the guarantee was violated. Only `check_file` counts this.
+        conflict: An apparent violation that missing events could explain, if there is one. The guarantee is then
+            undecided, and counts as not checked. But if the logs are complete, or a process has skipped a message, the
+            conflict is also the `violation`.
     """
 
     guarantee: str
@@ -185,17 +200,23 @@ class CheckResult:
 
     @property
     def conflicts(self) -> tuple[Violation, ...]:
-        """The violations that missing events would explain, in the order of the file, without consequent ones.
+        """The apparent violations that missing events would explain, in the order of the file.
 
-        Each is legal only if the logs lack what its `unless` says: a crash or a leave, a gap, or a start or an end that
-        they do not show. In complete logs, they are also among the `violations`. A skipped message always is.
+        The `unless` of each says what the logs would have to lack: a crash, a leave, lines in a gap, or their start or
+        end. Conflicts that only follow from another conflict are left out.
+
+        If the logs are complete, the conflicts are also among the `violations`. A skipped message is always a
+        violation.
         """
         found = [f.conflict for f in self.findings if f.conflict and not f.reason.startswith(SAME_DELIVERIES)]
         return tuple(sorted((each for each in found if not _weaker_conflict(each, found)), key=lambda v: v.line))
 
     @property
     def in_conflict(self) -> frozenset[tuple[str, str]]:
-        """The group and name of each guarantee with a conflict at the end, including consequent ones."""
+        """The group and name of each guarantee that is violated unless events are missing.
+
+        Unlike `conflicts`, this includes the conflicts that only follow from another one.
+        """
         return frozenset((f.group, f.guarantee) for f in self.findings if f.conflict)
 
     @property
@@ -206,9 +227,10 @@ class CheckResult:
 
     @property
     def first_events(self) -> FirstEvents:
-        """The line that first breaks each guarantee, by group and name, including consequent violations.
+        """The line of the event that first violates each guarantee, by group and name of the guarantee.
 
-        Conflicts at the end of the logs have no such line.
+        Violations that follow from another one are included. Conflicts at the end of the logs are not, since no single
+        event causes them.
         """
         return {(f.group, f.guarantee): v.line for f in self.findings if (v := f.violation) and not v.unless}
 
@@ -242,13 +264,16 @@ class CheckResult:
 def selected(
     asked: Iterable[str] | None, claimed: Iterable[str] | None, promised: Iterable[str] | None = None
 ) -> dict[str, str]:
-    """Returns the guarantees that are not to be checked, each with the reason: not requested, or not claimed.
+    """Returns the guarantees that are *not* to be checked, each with the reason.
 
-    `promised` are the optional guarantees that the header promises. The caller may also request a custom guarantee,
-    `module:function`, which the header need not claim. Raises InputError if a requested guarantee is unknown. An
-    unknown name in the header is accepted, because it may belong to a later version; the report names it.
+    `asked` are the only guarantees that the caller wants, and `claimed` are the only ones that the header claims. Each
+    is None if there is no such limit. `promised` are the optional guarantees that the header promises.
 
-    The module of a custom guarantee is imported, so `asked` must come from the user, and never from a file.
+    The caller may also request a custom guarantee, `module:function`, which the header need not claim. Its module is
+    imported, so `asked` must come from the user, and never from a file.
+
+    Raises InputError if a requested guarantee is unknown. An unknown name in the header is accepted, because it may
+    belong to a later version; the report names it.
     """
     excluded: dict[str, str] = {}
     promised = tuple(promised or ())
@@ -292,7 +317,10 @@ def refuse_unknown(names: Iterable[str]) -> None:
 
 
 def lacking(name: str, kinds: Container[str]) -> str:
-    """Returns why events of these kinds are not enough to check a guarantee; "" if they are enough."""
+    """Returns a reason that names the kinds of events which the guarantee `name` needs, but `kinds` lacks.
+
+    The result is "" if nothing is lacking.
+    """
     needs = GUARANTEES[name].needs
     for kind in needs:
         if kind not in kinds:
@@ -303,10 +331,10 @@ def lacking(name: str, kinds: Container[str]) -> str:
 def unbroken(
     name: str, *, kinds: Container[str], cases: int, excluded: Mapping[str, str], group: str = DEFAULT_GROUP
 ) -> Finding:
-    """Returns the verdict on a guarantee that nothing has broken: it held, or was not checked, and why.
+    """Returns the finding for a guarantee that was not violated: either it held, or it was not checked.
 
-    `kinds` are the kinds of the recorded events; `excluded` gives the reasons for guarantees that are not to be
-    checked.
+    It was not checked if `excluded` has a reason for it, or if it needs a kind of event that is not in `kinds`. It was
+    also not checked if `cases` is 0, which means that nothing in the trace could have violated it.
     """
     reason = excluded.get(name) or lacking(name, kinds)
     if not reason and cases == 0:
@@ -317,7 +345,11 @@ def unbroken(
 
 
 def with_conflicts(findings: Iterable[Finding], conflicts: Sequence[Violation], *, complete: bool) -> list[Finding]:
-    """Returns the findings with the conflicts at the end of the logs."""
+    """Returns `findings` with each of the `conflicts` added to the finding for its guarantee.
+
+    A conflict is an apparent violation that missing events could explain, so its guarantee becomes undecided. But it
+    counts as a violation if the logs are `complete`, or if a process has skipped a message.
+    """
     by_key = {(each.group, each.guarantee): each for each in conflicts}
 
     def decided(finding: Finding) -> Finding:
@@ -335,11 +367,13 @@ def with_conflicts(findings: Iterable[Finding], conflicts: Sequence[Violation], 
 
 
 def reported_once(findings: Sequence[Finding], deliveries: Mapping[int, Collection[str]]) -> list[Finding]:
-    """Returns the findings with each wrong order reported in one group, if possible in one of its messages.
+    """Returns `findings` with each wrong delivery order reported as a violation in only one group.
 
-    `deliveries` has the groups of each delivery, by its line.
+    One swapped pair of messages violates WeakTotalOrder in every group that has both processes. A group of one of the
+    messages is preferred for the report, and the other findings refer to that group. `deliveries` has the groups of
+    each delivery, by its line.
     """
-    alike: defaultdict[frozenset[int], list[int]] = defaultdict(list)  # the places of the findings, by their deliveries
+    alike: defaultdict[frozenset[int], list[int]] = defaultdict(list)  # indexes into `findings`, by delivery lines
     for place, finding in enumerate(findings):
         found = finding.violation or finding.conflict
         if found and finding.guarantee == "WeakTotalOrder" and finding.status is not Status.FOLLOWS:
@@ -357,7 +391,10 @@ def reported_once(findings: Sequence[Finding], deliveries: Mapping[int, Collecti
 
 
 def only_unless(result: CheckResult, unless: str) -> CheckResult:
-    """Returns the result with each violation turned into a conflict, which is legal if `unless` is true."""
+    """Returns `result` with each violation downgraded to an undecided finding.
+
+    `unless` is the condition under which the trace would be correct, such as "the log of a is cut at the start".
+    """
 
     def undecided(finding: Finding) -> Finding:
         if finding.violation is None or finding.status is Status.HELD:
@@ -370,17 +407,21 @@ def only_unless(result: CheckResult, unless: str) -> CheckResult:
 
 
 def beside_violations(findings: Iterable[Finding], conflicts: Sequence[Violation]) -> list[Finding]:
-    """Returns the findings of a trace that has a violation, without calling a guarantee held that has a conflict.
+    """Returns `findings` with each guarantee that has one of the `conflicts` changed from "held" to "not checked".
 
-    A violation often leaves conflicts behind, so they are not reported. But checked alone, such a guarantee would not
-    hold, and choosing guarantees must not change that.
+    A conflict is an apparent violation that missing events could explain. This function is for a trace that also has a
+    real violation. That often causes further conflicts, so they are not reported. But such a guarantee would not hold
+    if it were checked alone, and the choice of guarantees must not change whether it holds.
     """
     in_conflict = {(each.group, each.guarantee) for each in conflicts}
     return [in_doubt(each) if (each.group, each.guarantee) in in_conflict else each for each in findings]
 
 
 def in_doubt(finding: Finding) -> Finding:
-    """Returns the finding for a guarantee that fails in a way that is reported only if nothing else is violated."""
+    """Returns `finding` with the status "held" changed to "not checked". Any other finding is returned unchanged.
+
+    This is for a guarantee that seems broken, but perhaps only because another guarantee is violated.
+    """
     if finding.status is not Status.HELD:
         return finding
     reason = "it may be broken only because another guarantee is violated: check it alone to see how"
@@ -388,7 +429,9 @@ def in_doubt(finding: Finding) -> Finding:
 
 
 def _weaker_conflict(conflict: Violation, others: Iterable[Violation]) -> str:
-    """Returns the guarantee from whose conflict this one follows, or ""."""
+    """Returns the name of a weaker guarantee whose conflict among `others` implies `conflict`, or "" if there is
+    none.
+    """
     if conflict.guarantee not in _FOLLOWS_AT_END:
         return ""
     weaker = (each for each in others if each.guarantee in _FOLLOWS_AT_END[conflict.guarantee])
@@ -396,7 +439,11 @@ def _weaker_conflict(conflict: Violation, others: Iterable[Violation]) -> str:
 
 
 def in_order(findings: Sequence[Finding]) -> tuple[Finding, ...]:
-    """Returns the findings in the order in which they are shown: by guarantee, or by group if there are several."""
+    """Returns `findings` in the order in which a report shows them.
+
+    They are sorted by guarantee if there is only one group. With several groups, they keep their given order, group by
+    group.
+    """
     places = {name: place for place, name in enumerate(GUARANTEES)}
     if len({finding.group for finding in findings if not GUARANTEES[finding.guarantee].across_groups}) > 1:
         return tuple(findings)
@@ -404,11 +451,12 @@ def in_order(findings: Sequence[Finding]) -> tuple[Finding, ...]:
 
 
 def implied(violations: Mapping[tuple[str, str], Violation]) -> dict[tuple[str, str], str]:
-    """Returns the violations that follow from another one, by group and name, each with the name of the other
-    guarantee.
+    """Finds the violations that are only consequences of the violation of a weaker guarantee.
 
-    A violation follows from another if its events include the one that breaks the other guarantee, and both are in the
-    same group, or one of them concerns all groups.
+    The result maps the group and name of each such violation to the name of the weaker guarantee.
+
+    A violation is a consequence if `FOLLOWS` relates the two guarantees, and its events include the event that breaks
+    the weaker one. Both must be in the same group, unless one of the guarantees concerns all groups.
     """
     # By guarantee and line: the groups in which the event on that line is the first to break it.
     breaking: defaultdict[str, defaultdict[int, set[str]]] = defaultdict(lambda: defaultdict(set))
@@ -428,10 +476,10 @@ def implied(violations: Mapping[tuple[str, str], Violation]) -> dict[tuple[str, 
 
 
 def disagreement(check_result: "CheckResult | TlcCheckResult", other: "CheckResult | TlcCheckResult") -> str | None:
-    """Returns how two results of one trace differ, or None if they agree.
+    """Returns a description of how two results for the same trace differ, or None if they agree.
 
-    They agree if they find the same guarantees violated, each first by the same event; or, if none is, the same
-    conflicts.
+    The results agree if they find the same guarantees violated, each first by the same event. If neither finds a
+    violation, they must also find the same conflicts at the end of the logs.
     """
     differences = []
     found = check_result.first_events.keys() | other.first_events.keys()
@@ -458,10 +506,13 @@ def _broken_at(line: int | None) -> str:
 
 @attrs.frozen(kw_only=True)
 class TlcCheckResult:
-    """TLC's verdict on one trace: the formulas that are false, and the line at which each becomes false.
+    """The result of checking one trace with TLC.
 
-    `in_conflict` are the guarantees whose formulas for the end of the logs are false, by group and name. They are
-    violated if the logs are `complete`. `warnings` are TLC's own, about the specification.
+    Attributes:
+        first_events: The line at which the formula of each violated guarantee becomes false, by group and name.
+        in_conflict: The group and name of each guarantee whose formula for the end of the logs is false.
+        complete: Whether the logs are complete. If so, the guarantees in `in_conflict` count as violated.
+        warnings: TLC's own warnings about the specification.
     """
 
     first_events: FirstEvents

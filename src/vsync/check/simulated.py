@@ -1,4 +1,4 @@
-"""Decides what the checker leaves open about a simulated run, whose logs the simulator knows to be whole."""
+"""Checks simulated runs, whose logs are known to be whole, so that missing events cannot excuse a violation."""
 
 from pathlib import Path
 
@@ -9,16 +9,22 @@ from vsync.check.results import CheckResult, with_conflicts
 
 
 def check_simulated(trace: Path) -> CheckResult:
-    """Returns the result for the joined logs of nodes, in which what only cut logs would explain is a violation.
+    """Checks the merged logs of simulated nodes, and does not accept truncated logs as an excuse for a violation.
 
-    A simulated node logs the crash of its processes even if it is killed. The simulator kills all nodes at the end, so
-    what binds only survivors, such as the order of ABCASTs, is not checked in the last view.
+    This is sound because a simulated node logs the crash of its processes even if it is killed.
+
+    The simulator kills all nodes at the end. So guarantees that bind only survivors, such as the order of ABCASTs, are
+    not checked in the last view.
     """
     result = check_file(trace)
     return check_file(trace, complete=True) if result.conflicts else result
 
 
 def as_complete(result: CheckResult) -> CheckResult:
-    """Returns the result of a `LiveChecker` for a run that has settled, so that a conflict is a violation."""
+    """Returns `result` with each conflict turned into a violation.
+
+    A conflict is an apparent violation that missing events could explain. Use this for the result of a `LiveChecker`
+    once the run has become quiet, so that no events are missing.
+    """
     conflicts = [each.conflict for each in result.findings if each.conflict]
     return attrs.evolve(result, findings=tuple(with_conflicts(result.findings, conflicts, complete=True)))

@@ -12,9 +12,11 @@ from vsync.traces.spans import Span, by_view
 
 @attrs.frozen(kw_only=True)
 class ViewSummary:
-    """A view, the line of its first install, and what happened in it.
+    """One row in the summary of a trace, which counts what happened in one view.
 
-    `deliveries` has an entry for each process that installed it. `violations` counts those of guarantees about views.
+    `line` is the line of the view's first install. `deliveries` has the number of deliveries of each process that
+    installed the view. `violations` has the number of violations in this view, by guarantee; only guarantees about
+    views are counted.
     """
 
     group: str
@@ -27,7 +29,10 @@ class ViewSummary:
 
 
 def summary_of(checked: FileCheck) -> Iterator[ViewSummary]:
-    """Yields the views of each group, in order."""
+    """Yields a summary of each view in a checked trace, group by group.
+
+    If views with different members have the same number, as after a partition, each gets its own summary.
+    """
     broken = {(each.group, each.guarantee) for each in checked.check_result.findings if each.status is Status.VIOLATED}
     for group, spans in checked.spans.items():
         for number, own in by_view([span for span in spans if span.view.id]).items():

@@ -65,7 +65,11 @@ class GuaranteeViolated(AssertionError):
 
 
 def check_without(events: Sequence[ServiceEvent], excluded: Mapping[str, str], ending: Ending) -> CheckResult:
-    """Checks events against all guarantees except those in `excluded`, which maps each to the reason."""
+    """Checks `events` against all guarantees except those in `excluded`, and returns the result.
+
+    `excluded` maps each skipped guarantee to the reason that is reported. `ending` says what is known about the end of
+    the logs.
+    """
     check_result = _having_observed(events, [name for name in GUARANTEES if name not in excluded])._result(ending)
     findings = (
         attrs.evolve(f, reason=excluded[f.guarantee]) if f.guarantee in excluded else f for f in check_result.findings
@@ -97,7 +101,10 @@ def check_events(
 
 
 def custom_finding(name: str, events: Sequence[ServiceEvent]) -> Finding:
-    """Checks merged events against a custom guarantee. Raises InputError if its function fails."""
+    """Checks `events` against the custom guarantee called `name`, and returns the finding.
+
+    The events of all processes must be merged into one sequence. Raises InputError if the user's function fails.
+    """
     violation = custom_violation(name, events)
     if violation is None:
         return unbroken(name, kinds=(), cases=len(events), excluded={})
@@ -120,9 +127,10 @@ def checker_for(
     claimed: Iterable[str] | None = None,
     recorded: Iterable[str] = (),
 ) -> "TraceChecker":
-    """Returns a checker that has observed nothing, but knows which names in these events are groups and processes.
+    """Returns a new `TraceChecker` that is prepared for `events`, but has not yet observed them.
 
-    `recorded` are the kinds of events that the logs would have, if any had happened.
+    The events are used only to learn which names are groups and which are processes. `recorded` are the kinds of events
+    that the system logs, even if none of a kind occurs in this trace.
     """
     checker = TraceChecker(guarantees=guarantees, claimed=claimed, promised=promised)
     checker._recorded = frozenset(recorded)
@@ -186,7 +194,7 @@ class TraceChecker:
         self._kinds[event.kind] += 1
         self._processes.add(event.process)
         placed = self._places.place(event)
-        if not isinstance(event, CrashedAfterGap):  # the `Ending` has those
+        if not isinstance(event, CrashedAfterGap):  # `Ending.crashed` has the crashes that follow a gap
             self._observed.append(placed)
         observation, violations = self._whole.observe(placed)
         for group in placed.groups:
@@ -255,7 +263,10 @@ class TraceChecker:
 
 
 class _ScopeChecker:
-    """The histories of one group, or of all groups together, with the checkers of the guarantees there."""
+    """Runs the checkers of the guarantees for one group, or of the guarantees that span all groups.
+
+    The object for a group is given `whole`, which is the object for all groups together.
+    """
 
     def __init__(self, name: str, excluded: Iterable[str], whole: "_ScopeChecker | None" = None) -> None:
         self.name = name
@@ -277,7 +288,11 @@ class _ScopeChecker:
     def observe(
         self, placed: Placed, in_whole: Observation | None = None
     ) -> tuple[Observation | None, list[Violation]]:
-        """Records an event, and returns its observation with the guarantees that it is the first to break here."""
+        """Records an event, and passes it to the checkers of the guarantees that are not yet violated.
+
+        Returns the event's `Observation` and the new violations. The observation is None if the histories ignore the
+        event. For a group, `in_whole` is the observation of the same event across all groups.
+        """
         event = placed.event
         self.kinds[event.kind] += 1
         now = self.histories.record(event, placed.primitive, in_whole)

@@ -1,4 +1,8 @@
-"""Finds the input that the check of a trace could not use, and describes each cause in a phrase."""
+"""Finds the parts of the input that a check could not use, such as truncated logs and unknown events.
+
+Each problem has a *cause*, which is one of the names in `CAUSES` that `--allow` accepts. A trace with such a problem is
+undecided, unless the user allows its cause.
+"""
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from difflib import get_close_matches
@@ -25,15 +29,21 @@ IN_A_GAP: Final = "a gap in a log hides events that your guarantee needs"
 IN_A_MISSING_LOG: Final = "a missing log has events that your guarantee needs"
 NAMED_MAX: Final = 3
 ASKING_FIELDS: Final = ("profile", "promises", "guarantees", "records")
-"""The fields of a header without which less may be checked."""
+"""The fields of a header that ask for checks. If one of them is misspelt, less may be checked than the user intends."""
 ALIKE_MIN: Final = 0.85
-"""One letter more, less or out of place makes a name that much alike to one of those. "recorded" is less so."""
+"""The similarity from which an unknown field counts as a misspelling of one of `ASKING_FIELDS`.
+
+A name with one extra, missing or misplaced letter reaches it. "recorded" is not similar enough to "records".
+"""
 
 
 def unused_input(
     reader: TraceReader, compact: CompactTrace, lacks: Lacks, ends: Sequence[EarlyEnd], starts: Sequence[LateStart]
 ) -> dict[str, str]:
-    """Returns a phrase for each cause that applies to a trace. Logs that the header calls incomplete do not count."""
+    """Returns what is missing from a trace or was skipped in it, as a phrase for each cause, such as "gaps".
+
+    Gaps and missing logs do not count if the header declares those logs incomplete.
+    """
     found = lost_events(ends, starts)
     if names := [name for name, lack in lacks.by_process.items() if Lack.GAP in lack and Lack.DECLARED not in lack]:
         found[GAPS] = f"lines of {_some(names)} are missing"
@@ -45,7 +55,10 @@ def unused_input(
 
 
 def lost_events(ends: Iterable[EarlyEnd], starts: Iterable[LateStart] = ()) -> dict[str, str]:
-    """Returns the cause for the logs that are known to have lost events, if there are any."""
+    """Returns `{"cut-off": phrase}`, where the phrase describes the logs known to have lost their start or end.
+
+    The result is empty if there are no such logs.
+    """
     phrases = [end.lost for end in ends if end.lost]
     phrases += [
         f"the parts before {start.file} are missing, and its node removes none" for start in starts if start.is_lost
@@ -71,31 +84,41 @@ def starting_late(starts: Iterable[LateStart]) -> str:
 
 
 def unexcused(unused: Mapping[str, str], allowed: Iterable[str] | None) -> dict[str, str]:
-    """Returns the part of the unused input that the user has not allowed."""
+    """Returns the entries of `unused` whose causes, such as "gaps", the user has not accepted with `--allow`."""
     return {cause: phrase for cause, phrase in unused.items() if cause not in (allowed or ())}
 
 
 def undecided_because(unused: Mapping[str, str]) -> str:
-    """Names the unused input, and the options that accept it."""
+    """Returns the reason for an undecided verdict: what is wrong with the input, and which `--allow` options accept
+    that.
+    """
     return f"{'; '.join(unused.values())}; {' '.join(f'--allow {cause}' for cause in unused)} accepts that"
 
 
 def missing_logs(absent: Collection[str]) -> dict[str, str]:
-    """Returns the cause for these processes without a log, if there are any."""
+    """Returns `{"missing-logs": phrase}`, where the phrase names the `absent` processes.
+
+    Returns `{}` if there are none.
+    """
     return {MISSING_LOGS: f"there is no log of {_some(absent)}"} if absent else {}
 
 
 def unknown_events(reader: TraceReader) -> dict[str, str]:
-    """Returns the cause for the events that a reader has skipped, unless a later release wrote them."""
+    """Returns `{"unknown-events": phrase}`, where the phrase names the kinds of events that `reader` has skipped.
+
+    The result is empty if no event was skipped. It is also empty if a later release wrote the trace, since that release
+    may have new kinds of events.
+    """
     if reader.unknown and not _is_of_later_release(reader.header):
         return {UNKNOWN_EVENTS: f"events named {_some(reader.unknown)} were skipped"}
     return {}
 
 
 def ignored_in_header(reader: TraceReader, asked: Collection[str] = ()) -> str:
-    """Returns a note on what the header of a trace has in vain, or "" if there is nothing.
+    """Returns a note on the fields and names in a trace's header that were ignored, or "" if there are none.
 
-    An unknown name may be misspelt, or be that of a later release. `asked` are the guarantees that the caller names.
+    An unknown name may be misspelt, or come from a later release. A custom guarantee counts as known only if it is in
+    `asked`, the guarantees that the caller has named.
     """
     phrases = [*ignored_when_joined(reader.header), *unknown_phrases(reader.unknown_fields)]
     phrases += (f'the unknown name {name} in "{field}"' for field, name in _unknown_names(reader.header, asked))
@@ -103,9 +126,12 @@ def ignored_in_header(reader: TraceReader, asked: Collection[str] = ()) -> str:
 
 
 def doubts_of_header(reader: TraceReader, asked: Collection[str] = ()) -> tuple[str, ...]:
-    """Returns a phrase for each unknown name or field by which a header may ask for a check.
+    """Returns a phrase for each probable mistake in the header that may have kept something from being checked.
 
-    There is none if a later release wrote it.
+    Examples are an unknown guarantee in "promises", and a field that looks like a misspelling of "profile". Such a
+    mistake leaves the trace undecided.
+
+    The result is empty if a later release wrote the trace, since that release may have new names.
     """
     header = reader.header
     doubts = [
@@ -125,7 +151,10 @@ def _is_of_later_release(header: Header) -> bool:
 
 
 def _unknown_names(header: Header, asked: Collection[str]) -> Iterator[tuple[str, str]]:
-    """Yields each field of a header with each name in it that is unknown. That includes the headers of joined logs."""
+    """Yields a pair of a field and a name for each unknown guarantee or kind of event that the header lists.
+
+    In a merged trace, the headers of the original logs are included.
+    """
     guarantees = [name for name, each in GUARANTEES.items() if not each.own or name in asked]
     known = {"guarantees": guarantees, "promises": guarantees, "without": guarantees, "records": KINDS}
     for field in known:
@@ -135,9 +164,10 @@ def _unknown_names(header: Header, asked: Collection[str]) -> Iterator[tuple[str
 
 
 def doubt_of_custom(compact: CompactTrace, lacks: Lacks, unused: Mapping[str, str], allowed: Collection[str]) -> str:
-    """Returns the words that follow "unless" for a violation of a custom guarantee, or "" if that counts.
+    """Returns a phrase that says which missing events may explain a violation of a custom guarantee.
 
-    It is unknown which events such a guarantee needs, so any that are known to be missing may explain its violation.
+    We do not know which events a custom guarantee needs, so any gap or missing log may explain its violation. The
+    result is "" if nothing is missing, or if the user has allowed the loss. A violation then counts.
     """
     if GAPS not in allowed and (compact.with_gaps or any(Lack.DECLARED in lack for lack in lacks.by_process.values())):
         return IN_A_GAP
@@ -145,7 +175,11 @@ def doubt_of_custom(compact: CompactTrace, lacks: Lacks, unused: Mapping[str, st
 
 
 def unrecorded_kinds(reader: TraceReader, compact: CompactTrace, allowed: Collection[str]) -> tuple[str, ...]:
-    """Returns the kinds of events that a trace lacks, and that its allowed unknown events do not stand for."""
+    """Returns the kinds of events that a trace really lacks, and does not merely have under an unknown name.
+
+    The verdict needs this only if unknown events were skipped and the user has allowed them. Otherwise the result is
+    empty.
+    """
     if not reader.unknown or UNKNOWN_EVENTS not in allowed:
         return ()
     # An event with a message or a view may be a misnamed one of any kind that the system records.

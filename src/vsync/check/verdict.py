@@ -1,6 +1,6 @@
-"""The one verdict on a trace. The exit code and the headline of `vsync check`, and `CheckResult.holds`, come from here.
+"""Derives the overall verdict on a trace, for the exit code and headline of `vsync check`, and for `CheckResult.holds`.
 
-A trace holds if nothing is violated, nothing is left open, and at least one guarantee was exercised.
+A trace holds if nothing is violated, nothing is undecided, and at least one guarantee was exercised.
 """
 
 from __future__ import annotations
@@ -33,13 +33,13 @@ class TraceVerdict(NamedTuple):
 
 
 class TlcOpinion(NamedTuple):
-    """What TLC adds with `--spec`.
+    """The outcome of the additional check by TLC, which `vsync check --spec` runs.
 
     Attributes:
-        has_failed: Whether it could not check the trace.
-        rejection: The protocol step that it rejects, if any.
-        disagreement: How it differs from the trace checker, if it does.
-        steps: How many protocol steps it has checked.
+        has_failed: Whether TLC could not check the trace.
+        rejection: The protocol step that TLC rejects, if any.
+        disagreement: How TLC's result differs from that of the trace checker, if it does.
+        steps: How many protocol steps TLC has checked.
     """
 
     has_failed: bool = False
@@ -49,7 +49,7 @@ class TlcOpinion(NamedTuple):
 
     @property
     def failure(self) -> str:
-        """What the verdict says if it `has_failed`."""
+        """The phrase for the verdict if TLC could not check the whole trace."""
         return "only partly checked by TLC" if self.steps else "not checked by TLC"
 
 
@@ -57,7 +57,10 @@ WITHOUT_TLC: Final = TlcOpinion()
 
 
 def verdict_of(result: CheckResult, tlc: TlcOpinion = WITHOUT_TLC) -> TraceVerdict:
-    """Returns the verdict on a trace. The first of the conditions below that applies decides it."""
+    """Returns the overall verdict on a trace: the exit code of `vsync check`, and its headline.
+
+    A violation takes precedence over every reason for which the trace is undecided or not checked.
+    """
     remark = ""
     if tlc.has_failed:
         remark = f"; {tlc.failure}"
@@ -90,7 +93,12 @@ def verdict_of(result: CheckResult, tlc: TlcOpinion = WITHOUT_TLC) -> TraceVerdi
 
 
 def _in_conflict(conflicts: Sequence[Violation]) -> str:
-    """Names the guarantees in conflict; or a lost beginning, which breaks many, and would read like as many bugs."""
+    """Returns the text that follows "undecided:" in the verdict on a trace with conflicts.
+
+    Normally this lists the affected guarantees. But a log whose beginning is missing breaks many guarantees at once,
+    and that list would look like many separate bugs. In that case the text says which logs may be truncated, and which
+    options accept truncated logs.
+    """
     unless = conflicts[0].unless
     if BEGINS_LATE not in unless:
         return ", ".join(dict.fromkeys(conflict.guarantee for conflict in conflicts))
@@ -106,7 +114,11 @@ def unmet_requirements(result: CheckResult) -> dict[str, str]:
 
 
 def missing_event(result: CheckResult) -> str:
-    """Returns an essential kind of event that a trace lacks while it has unknown kinds, which may be misnamed ones."""
+    """Returns a kind of event that the trace probably has under a wrong name, or "" if there is none.
+
+    Suppose that a trace has multicasts and skipped events named "recv", but no deliveries. Then the result is
+    "deliver".
+    """
     if not result.unknown:
         return ""
     counts = result.counts
@@ -117,7 +129,11 @@ def missing_event(result: CheckResult) -> str:
 
 
 def _left_out(result: CheckResult) -> Iterator[str]:
-    """Yields why guarantees that the run may well have violated could not be checked, and what to do about it."""
+    """Yields the reasons for which important guarantees could not be checked, each with advice for the user.
+
+    The reasons are views without numbers, too many messages with one name, and a trace too long for an exact check.
+    Each leaves the trace undecided.
+    """
     reasons = {finding.guarantee: finding.reason for finding in result.findings if finding.reason == NO_NUMBERS}
     names = [name for name in _AGAINST_SPLIT_BRAIN if name in reasons]
     if names and result.profile == PRIMARY:
@@ -131,7 +147,7 @@ def _left_out(result: CheckResult) -> Iterator[str]:
 
 
 def _tally(result: CheckResult) -> str:
-    """Says how many guarantees held, and how many of the requested ones were checked in no group."""
+    """Returns a phrase such as "12 guarantees held; 3 more do not apply" for the headline of a report."""
     held = len(result.with_status(Status.HELD))
     requested = {finding.guarantee for finding in result.findings if finding.reason != NOT_REQUESTED}
     checked = {finding.guarantee for finding in result.findings if finding.status is not Status.NOT_CHECKED}

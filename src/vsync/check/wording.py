@@ -31,7 +31,7 @@ Found = TypeVar("Found")
 
 
 class Move(NamedTuple):
-    """The installs by which a process goes from one view to the next."""
+    """Two consecutive installs of one process: `source` installs the old view, and `target` the next one."""
 
     source: Installed
     target: Installed
@@ -49,7 +49,7 @@ ABOUT_MEMBERS: Final = {
 }
 """The guarantees for which the members of a view matter."""
 VIEW_UNKNOWN: Final = "(view unknown)"
-"""The suffix of the group that holds the messages about which a gap may hide something."""
+"""The suffix in the name of an artificial group, which holds the messages about which a gap may hide something."""
 NAMED_MAX: Final = 5
 
 
@@ -60,7 +60,7 @@ def recorded_group(event: ServiceEvent) -> str:
 
 
 def logs_of(processes: Collection[str]) -> str:
-    """Returns words such as "logs of a and b". Of many processes, it names the first few."""
+    """Returns a phrase such as "logs of a and b". If there are many processes, only the first few are named."""
     names = sorted(processes)
     if len(names) > NAMED_MAX:
         names[NAMED_MAX:] = [f"{len(names) - NAMED_MAX} more"]
@@ -70,11 +70,14 @@ def logs_of(processes: Collection[str]) -> str:
 def told(
     event: ServiceEvent, view: View | None = None, *, members: bool = True, sender: bool = True, within: str = ""
 ) -> str:
-    """Returns a sentence, without its full stop, that describes an event.
+    """Returns a sentence that describes `event`, without a full stop.
 
-    Arguments: `view` is the view in which it happens, if the sentence is to name that; `members` and `sender` say
-    whether to name the members of an installed view and the reported sender of a delivered message; the group `within`
-    is not named.
+    Args:
+        event: The event.
+        view: The view in which the event happens, or None if the sentence should not name a view.
+        members: Whether to name the members of an installed view.
+        sender: Whether to name the reported sender of a delivered message.
+        within: A group whose name the sentence leaves out.
     """
     if (group := recorded_group(event)) != getattr(event, "group", DEFAULT_GROUP):
         event = attrs.evolve(event, group=group)  # type: ignore[arg-type]
@@ -98,15 +101,16 @@ def _where(view: View | None) -> str:
 
 
 def at(*events: ServiceEvent) -> str:
-    """Returns the lines of events, in parentheses."""
+    """Returns the line numbers of `events` as a phrase such as "(lines 3 and 7)"."""
     lines = [str(event.line) for event in events]
     return f"({'lines' if len(lines) > 1 else 'line'} {listed(lines)})"
 
 
 class Evidence:
-    """The events that show a violation, and the trace that they come from.
+    """The events that show a violation, with helper methods for writing its explanation.
 
-    They are in the order of the file, unless a message would then be delivered before it is multicast.
+    The events are in the order of the file, unless a message would then be delivered before it is multicast. `record`
+    is the trace that they come from.
     """
 
     def __init__(self, record: Record, violation: Violation, events: Sequence[ServiceEvent]) -> None:
@@ -116,7 +120,7 @@ class Evidence:
         self.processes = tuple(dict.fromkeys(event.process for event in events))
 
     def told(self, event: ServiceEvent) -> str:
-        """Returns a sentence about one of the events, with what matters to the guarantee."""
+        """Returns a sentence that describes `event`, with only the details that matter to the violated guarantee."""
         guarantee, view = self.violation.guarantee, self.view_of(event)
         return told(
             event,
@@ -136,7 +140,10 @@ class Evidence:
         return turn.view if isinstance(turn, Installed) else View(id=0, members=())
 
     def are_processes(self, names: Sequence[str]) -> bool:
-        """Says whether each of these names has one of the events, or is a member of one of their views."""
+        """Returns whether all `names` are known to be processes, and not groups.
+
+        A name is known as a process if it has an event in the evidence, or is a member of a view there.
+        """
         return {*self.processes}.union(*(event.view.members for event in self.of(Installed))).issuperset(names)
 
     def number(self, event: ServiceEvent) -> int:
@@ -145,7 +152,10 @@ class Evidence:
         return view.id if view else 0
 
     def of(self, kind: type[KindOfEvent], process: str | None = None) -> list[KindOfEvent]:
-        """Returns the events of a kind, of one process or of all."""
+        """Returns the events of the class `kind`.
+
+        If `process` is given, only the events of that process are returned.
+        """
         return [e for e in self.events if isinstance(e, kind) and process in (None, e.process)]
 
     def one(self, kind: type[KindOfEvent], process: str | None = None) -> KindOfEvent:
@@ -153,7 +163,7 @@ class Evidence:
         return first(self.of(kind, process))
 
     def two(self, kind: type[KindOfEvent], process: str | None = None) -> tuple[KindOfEvent, KindOfEvent]:
-        """Returns the first two events of a kind. Raises LookupError if there are none."""
+        """Returns the first two events of a kind. Raises LookupError if there are fewer than two."""
         return first(pairwise(self.of(kind, process)))
 
     def multicast_of(self, event: Delivered | ToldSafe) -> Multicasted:
@@ -161,7 +171,7 @@ class Evidence:
         return first(each for each in self.of(Multicasted) if key_of(each) == key_of(event))
 
     def moves(self) -> Iterator[Move]:
-        """Yields the installs by which processes go from one view to the next."""
+        """Yields each pair of consecutive installs by the same process."""
         for process in self.processes:
             for source, target in pairwise(self.of(Installed, process)):
                 yield Move(source, target)
