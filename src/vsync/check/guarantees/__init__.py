@@ -23,6 +23,17 @@ Causal are false, but there is only one bug. The table `FOLLOWS` in `properties`
 Causal as following from it. Each checker also counts how often its guarantee was exercised: a run without a view change
 says nothing about Virtual Synchrony, so the result is "not checked" rather than "held".
 
+The checkers use these terms, besides those that `vsync.check` defines:
+
+- A process *moves* when it goes from one view of a group directly to another. Processes *go together* if they move from
+  the same view to the same view.
+- A process *ends* or *leaves a view* when it moves, leaves the group or, for some guarantees, crashes.
+- The *past* of a multicast is the set of messages that may have caused it.
+- The *place* of an event is its position among the events of its process.
+- A multicast is *belated* if an earlier event has already multicast or delivered its message.
+- A process *sees a failure* when it installs a view without a member that has crashed.
+- The parameter `now` is the event that is being checked, usually as an `Observation`.
+
 Importing this package registers the checkers, in the order in which results list them.
 src/vsync/README.md shows how to add one.
 

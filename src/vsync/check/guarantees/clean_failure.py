@@ -1,7 +1,8 @@
-"""Failures are clean across groups: once a process has seen another fail, it hears nothing more from it.
+"""Checks that a process which has seen another process fail, in any group, delivers nothing more from it.
 
-A process sees a failure as in `vsync.check.guarantees.failure_order`: it installs a view without a member that has
-crashed in that group, and had not asked to leave it. The crash may come later in the trace than that view.
+As in `vsync.check.guarantees.failure_order`, a process *sees a failure* when it installs a view without a member that
+has crashed. The member must have been in that group when it crashed, and must not have asked to leave. The crash may
+come later in the trace than the view.
 
 Spec: VSGroups!CleanFailureAcrossGroups. Paper: Birman and Joseph 1987, sections 2.2 and 2.4.
 """
@@ -15,7 +16,10 @@ from vsync.traces.format import Crashed, Installed, Left, ServiceEvent
 
 
 class Sighting(NamedTuple):
-    """A process sees that `failed` has failed, by going from the view of `before` to that of `install`."""
+    """The view change by which a process learns that the process `failed` has crashed.
+
+    `before` installs the last view with the failed process, and `install` the first view without it.
+    """
 
     failed: str
     before: Installed
@@ -25,20 +29,24 @@ class Sighting(NamedTuple):
 
 
 class Sightings:
-    """Finds the first sighting of each failure by each process. The prefilter uses it, too."""
+    """Finds the view change by which each process first learns of each crash. The prefilter uses this class, too."""
 
     def __init__(self) -> None:
         self.seen: defaultdict[str, dict[str, Sighting]] = defaultdict(dict)
         """By observer and failed process: the first sighting."""
         self._views: defaultdict[str, dict[str, Installed]] = defaultdict(dict)
-        """By process and group: the install of its present view."""
+        """By process and group: the install of its current view."""
         self._excluded: defaultdict[str, list[Sighting]] = defaultdict(list)
-        """By process: its exclusions, which are failures if it turns out to have crashed."""
+        """By process: the view changes that excluded it. They become sightings if it turns out to have crashed."""
         self._crashed: dict[str, dict[str, int]] = {}
         """By crashed process: its last view in each group that it was not leaving."""
 
     def note(self, event: ServiceEvent, place: int) -> list[Sighting]:
-        """Notes an event, and returns the sightings that become known by it."""
+        """Records an event, and returns the new cases in which a process has first learnt of a crash.
+
+        A crash may come later in the trace than the views that exclude its process. So both an install and a crash can
+        reveal such cases. `place` is the position of the event among the events of its process.
+        """
         own, possible = self._views[event.process], list[Sighting]()
         match event:
             case Installed():

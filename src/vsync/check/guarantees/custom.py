@@ -23,7 +23,7 @@ SHOWN_MAX: Final = 100
 
 
 class CustomGuarantee(Checker):
-    """A guarantee that a function decides, over all events of a trace."""
+    """The base class for a guarantee that the user defines as a function over all events of a trace."""
 
     needs = ()
     concerns = ()
@@ -44,7 +44,7 @@ def register(name: str) -> None:
     module, _, function = name.partition(":")
     here = str(Path.cwd())
     if here not in sys.path:
-        sys.path.insert(0, here)  # and it stays there, for the function may import something, too
+        sys.path.insert(0, here)  # it is never removed, because the function may import something later
     try:
         imported = import_module(module)
     except ImportError as problem:
@@ -61,7 +61,10 @@ def register(name: str) -> None:
 
 
 def custom_violation(name: str, events: Sequence[ServiceEvent]) -> Violation | None:
-    """Returns the first violation that the function finds in a trace. Raises InputError if the function fails."""
+    """Runs the user's function for the custom guarantee `name`, and returns the first violation, or None.
+
+    Raises InputError if the function raises an exception or yields something invalid.
+    """
     checker = GUARANTEES[name]
     assert issubclass(checker, CustomGuarantee), "another guarantee has a checker"
     try:

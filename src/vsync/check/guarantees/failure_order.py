@@ -1,14 +1,17 @@
-"""One order of failures: all processes that see two of them see them in the same order, in whichever groups.
+"""Checks that all processes which see two failures see them in the same order, in whichever groups.
 
-A process sees a failure when it installs a view without a member that has crashed in that group, and had not asked to
-leave it. Two failures come one after the other if the process has multicast or delivered something between them.
-Otherwise, they may be one: a host that fails takes several processes with it.
+A process *sees a failure* when it installs a view without a member that has crashed. The member must have been in that
+group when it crashed, and must not have asked to leave. Two failures are ordered only if the process has multicast or
+delivered something between them. Otherwise they may be a single failure, since a host that fails takes several
+processes with it.
 
-The order is a graph of who fails after whom. It has an edge for each two failures that a process sees next to each
-other, so its size depends on the number of crashes, and not on that of messages. The prefilter uses it, too.
+The order is stored as a graph whose nodes are the failed processes. There is an edge wherever a process sees one
+failure directly after another. So the size of the graph depends on the number of crashes, and not on the number of
+messages. The prefilter uses the graph, too.
 
-Only the first time that a process sees a failure counts. So a failure gets no edges at a process that may have seen it
-earlier, in a gap of its log; or where a gap in the log of the failed process leaves open whether that had left.
+Only the first time that a process sees a failure counts. So no edge is added if the process may have seen the failure
+earlier, in a gap of its log. Neither is one added if a gap in the failed process's log may hide that it had left the
+group.
 
 Spec: VSGroups!FailureOrder. Paper: Birman and Joseph 1987, section 2.4.
 """
@@ -27,19 +30,29 @@ from vsync.traces.format import NO_VIEW, Crashed, Delivered, Installed, Left, Mu
 
 @attrs.frozen(kw_only=True)
 class _Seen:
-    """A process sees a failure, in a line of the trace, when it has multicast and delivered `done` messages."""
+    """Records that the process `by` sees the failure of the process `failed`, by the install on `line`.
+
+    `done` is the number of messages that the observer has multicast and delivered up to that install.
+    """
 
     by: str
     failed: str
     line: int
     done: int
     shared: frozenset[str] | None = None
-    """After a gap in its log: the groups in which it has since had a view with the failed process."""
+    """The groups in which the observer has shared a view with the failed process since the last gap in the observer's
+    log.
+
+    It is None if no gap precedes the install.
+    """
 
 
 @attrs.frozen(kw_only=True)
 class Step:
-    """A process sees the failure of one process before that of another, in these lines."""
+    """An edge in the order of failures: the process `by` sees `first` fail before it sees `second` fail.
+
+    `lines` are the lines of the two installs by which it sees the failures.
+    """
 
     by: str
     first: str
@@ -61,21 +74,24 @@ class _Exclusion(NamedTuple):
 
 @attrs.define(eq=False)
 class _Observer:
-    """What one process sees: its views, and the failures."""
+    """The current views of one process, and the failures that the process has seen."""
 
     views: dict[str, View] = attrs.field(factory=dict)
     left: dict[str, int] = attrs.field(factory=dict)
-    """By group: the last view that it left altogether."""
+    """By group: the number of the view in which the process last left the group."""
     gaps: dict[str, int] = attrs.field(factory=dict)
-    """By group: how many gaps its log had at its last install or leave, if any."""
+    """By group: how many gaps precede the last install or leave in the process's log, if there are any."""
     known: set[str] = attrs.field(factory=set)
-    """The processes that it has seen fail, or may have."""
+    """The processes that this process has seen fail, or may have seen fail."""
     failures: list[_Seen] = attrs.field(factory=list)
-    """Those failures in the order of their lines; without the first ones, if nothing can come between them any more."""
+    """The failures that the process has seen, in order.
+
+    Old ones are dropped once no new failure can be next to them.
+    """
     compared: bool = False
-    """Whether two of them came one after the other."""
+    """Whether the process has seen two failures with a multicast or a delivery between them."""
     waiting: int = 0
-    """How many exclusions it has seen that may yet turn out to be failures."""
+    """How many exclusions the process has seen that may yet turn out to be failures."""
 
     def passes_gap(self, event: Installed | Left) -> bool:
         """Notes an install or a leave, and says whether a gap lies between it and the previous one in its group."""
@@ -86,11 +102,17 @@ class _Observer:
         return True
 
     def changed_since(self, gaps: int) -> set[str]:
-        """Returns the groups in which it has had an install or a leave since its log has had so many gaps."""
+        """Returns the groups in which this process has logged an install or a leave after gap number `gaps` of its
+        log.
+        """
         return {group for group, count in self.gaps.items() if count == gaps}
 
     def shared_with(self, name: str, event: Installed) -> frozenset[str] | None:
-        """Returns `_Seen.shared` for a member that this install excludes."""
+        """Returns the groups in which this process has shared a view with the process `name` since the last gap in its
+        log.
+
+        `event` is the install that excludes `name`. The result is None if no gap precedes that install.
+        """
         if not gaps_before(event):
             return None
         views = ((group, self.views.get(group, NO_VIEW)) for group in self.changed_since(gaps_before(event)))
@@ -98,28 +120,31 @@ class _Observer:
 
 
 class Failures:
-    """The order of the failures that have been seen so far."""
+    """Builds the order in which processes see failures, event by event, and detects cycles in that order."""
 
     def __init__(self) -> None:
         self._observers: defaultdict[str, _Observer] = defaultdict(_Observer)
         self._excluded: defaultdict[str, list[_Exclusion]] = defaultdict(list)
-        """By process: its exclusions that no leave or crash explains yet. Each counts in an observer's `waiting`."""
+        """By process: the exclusions of it that no leave or crash explains yet. `_Observer.waiting` counts them."""
         self._crashed: dict[str, dict[str, int]] = {}
-        """By crashed process: its last view in each group in which it was then."""
+        """By crashed process: its last view in each group of which it was a member when it crashed."""
         self._certain_in: dict[str, set[str]] = {}
-        """By process that has crashed after a gap: the only groups of which its log shows whether it was in them."""
+        """By process that has crashed after a gap: the groups for which its log shows whether it was still a member."""
         self._after: defaultdict[str, dict[str, Step]] = defaultdict(dict)
-        """The graph: by failed process, those whose failures somebody has seen directly after it."""
+        """The graph. By failed process: the processes whose failures somebody has seen directly after its failure."""
         self._compared = 0
         """How many processes have seen two failures, one after the other."""
 
     @property
     def cases(self) -> int:
-        """How often a process could have seen a different order than earlier processes."""
+        """How many processes could have contradicted an earlier process about the order of failures."""
         return max(0, self._compared - 1)
 
     def installed(self, event: Installed, done: int) -> Sequence[Step]:
-        """Notes a view of a process that has multicast and delivered `done` messages; returns a cycle, if any."""
+        """Records an install, and returns the cycle that it creates in the order of failures, or an empty sequence.
+
+        `done` is the number of messages that the installing process has multicast and delivered so far.
+        """
         observer = self._observers[event.process]
         before = observer.views.get(event.group)
         observer.views[event.group] = event.view
@@ -151,7 +176,10 @@ class Failures:
                 self._observers[exclusion.seen.by].waiting -= 1
 
     def crashed(self, event: Crashed) -> Sequence[Step]:
-        """Notes that a process has crashed, which others may have seen already; returns a cycle, if any."""
+        """Records a crash, and returns the cycle that it creates in the order of failures, or an empty sequence.
+
+        Earlier views that excluded the process only now count as sightings of its failure.
+        """
         name, leaving = event.process, event.leaving or ()
         own = self._observers.pop(name, None)
         views = own.views.items() if own else ()
@@ -167,7 +195,12 @@ class Failures:
         return ()
 
     def _excludes_crashed(self, seen: _Seen, group: str, before: int) -> Sequence[Step]:
-        """Notes that a process has excluded one that has crashed, after this view; returns a cycle, if any."""
+        """Records that a process has installed a view of `group` without a crashed member, and returns any resulting
+        cycle.
+
+        `before` is the number of the observer's last view with that member. The exclusion enters the order only if it
+        is certainly the observer's first sighting of the failure.
+        """
         certain_in = self._certain_in.get(seen.failed)
         if certain_in is None or group in certain_in:
             if not self._has_failed(seen.failed, group, before):
@@ -178,12 +211,15 @@ class Failures:
         return ()
 
     def _has_failed(self, name: str, group: str, before: int) -> bool:
-        """Says whether a process was excluded after this view because it has crashed, and not because it had left."""
+        """Returns whether the process `name` was excluded from `group` because it crashed, and not because it had left.
+
+        `before` is the number of the observer's last view that had the process as a member.
+        """
         last = self._crashed[name].get(group)
         return last is not None and last <= before
 
     def _sees(self, seen: _Seen) -> Sequence[Step]:
-        """Adds a failure to those that a process has seen; returns a cycle, if any."""
+        """Adds a failure to the order in which one process has seen failures, and returns any resulting cycle."""
         observer = self._observers[seen.by]
         if seen.failed in observer.known:
             return ()
@@ -212,7 +248,9 @@ class Failures:
         return next((cycle for one, two in pairs if (cycle := self._cycle(one.failed, two.failed))), ())
 
     def _cycle(self, end: str, start: str) -> Sequence[Step]:
-        """Returns a shortest cycle through a new edge, or nothing."""
+        """Returns a shortest cycle through the new edge from `end` to `start`, or an empty sequence if there is
+        none.
+        """
         ways: dict[str, tuple[Step, ...]] = {start: ()}
         queue = [start]
         for name in queue:
@@ -248,7 +286,11 @@ class FailureOrder(Checker):
 
 
 def noted(failures: Failures, event: ServiceEvent, done: int) -> Sequence[Step]:
-    """Notes an event of a process that has multicast and delivered `done` messages; returns a cycle, if any."""
+    """Passes `event` to `failures`, and returns the cycle that it creates in the order of failures, or an empty
+    sequence.
+
+    `done` is the number of messages that the event's process has multicast and delivered so far.
+    """
     match event:
         case Installed():
             return failures.installed(event, done)
@@ -260,7 +302,10 @@ def noted(failures: Failures, event: ServiceEvent, done: int) -> Sequence[Step]:
 
 
 def cycle_in(events: Iterable[ServiceEvent]) -> Sequence[Step]:
-    """Returns the first cycle in these events. Raises LookupError if there is none."""
+    """Returns the first cycle in the order in which the processes in `events` see failures.
+
+    Raises LookupError if there is no cycle.
+    """
     failures, done = Failures(), Counter[str]()
     for event in events:
         done[event.process] += isinstance(event, Multicasted | Delivered)

@@ -106,7 +106,7 @@ class PrimaryComponentMembership(Checker):
         self._numbers: list[int] = []
         """The numbers of the installed views, in order."""
         self._leaps: dict[tuple[int, int], dict[str, Move]] = {}
-        """By the numbers of two views: the processes that went from one to the other, past the numbers between them."""
+        """By the numbers of two views that are not consecutive: the processes that went directly between them."""
         self._succession = Succession()
 
     def check(self, now: Observation, histories: Histories) -> Violation | None:
@@ -120,7 +120,7 @@ class PrimaryComponentMembership(Checker):
         return self._differs(event, same) or self._goes_past(now, new=same is event) or broken_link
 
     def _no_survivor(self, now: Observation, histories: Histories) -> Violation | None:
-        """Returns the violation if no member of two successive views goes from the one to the other."""
+        """Returns a violation if, after this event, no member of some view can have gone on to the next view."""
         crash_of = partial(crash_in_known_view, histories)
         match now.event:
             case Installed() as event:
@@ -147,7 +147,11 @@ class PrimaryComponentMembership(Checker):
         )
 
     def _differs(self, event: Installed, same: Installed) -> Violation | None:
-        """Returns the violation if a view has other members than it should."""
+        """Returns a violation if the members of a newly installed view contradict another install.
+
+        `same` is the first install of a view with this number, and must have the same members. The views with the
+        previous and the next number must each share a member with the new view.
+        """
         if same is not event:
             self.cases += 1
             if set(same.view.members) != set(event.view.members):
@@ -171,7 +175,11 @@ class PrimaryComponentMembership(Checker):
         return None
 
     def _goes_past(self, now: Observation, new: bool) -> Violation | None:
-        """Returns the violation if a process goes from one view to another, and others have installed one between."""
+        """Returns a violation if a process has skipped a view that others have installed without it.
+
+        For example, p goes from view 3 to view 5, although view 4 has excluded p. `new` says whether the current event
+        is the first install of its view.
+        """
         if (move := now.certain_move) is not None:
             source, target = move.source.view.id, move.target.view.id
             if target > source + 1:
@@ -198,7 +206,9 @@ class PrimaryComponentMembership(Checker):
 
 
 def _instead(event: ServiceEvent) -> str:
-    """Describes what a process does instead of moving to the next view."""
+    """Returns a phrase such as "p crashes (line 7)", for an event that keeps a process from going on to the next
+    view.
+    """
     match event:
         case Installed():
             return f"{event.process} comes to view {event.view.id} from no view ({at(event)})"
@@ -236,9 +246,10 @@ class AgreementOnSuccessors(Checker):
         return violation
 
     def _rejoins(self, now: Observation, event: Installed) -> Violation | None:
-        """Returns the violation if one process moves to a view that another member of its old one enters anew.
+        """Returns a violation if a member of a view enters the next view as a newcomer, while another member goes there
+        directly.
 
-        The two installs may come in either order, so each is compared with the earlier ones of the other kind.
+        The two installs may come in either order, so each is compared with the earlier installs of the other kind.
         """
         entered = self._entered.setdefault(event.view.id, {})
         moves = self._moves_to.setdefault(event.view.id, {})
@@ -348,7 +359,12 @@ class TransitionalSet(Checker):
 
 
 def _is_misled(one: Move, two: Move) -> bool:
-    """Says whether the first of two processes that go to one view is wrong about where the second comes from."""
+    """Returns whether the process of `one` is wrong about the view from which the process of `two` comes.
+
+    Both processes go to the same view. If the first process is told who has come with it (`came_with`), that list must
+    be right. Otherwise, it assumes that the members of its old view have come with it, unless a partition has separated
+    them.
+    """
     here, there = one.source.view, two.source.view
     if one.target.came_with is not None:
         is_told_together = two.process in (one.process, *one.target.came_with)
@@ -420,7 +436,10 @@ class RankByAge(Checker):
 
 
 def ordered_by_age(before: Sequence[str], after: Sequence[str]) -> bool:
-    """Says whether the members that stay from one view to the next stand first, and in the same order."""
+    """Returns whether the members that stay from one view to the next are listed first, and keep their order.
+
+    `before` and `after` are the members of the two views.
+    """
     remaining = set(after)
     stay = [name for name in before if name in remaining]
     return list(after[: len(stay)]) == stay

@@ -186,9 +186,9 @@ class CleanFailure(Checker):
     def __init__(self) -> None:
         super().__init__()
         self._earliest: dict[str, int] = {}
-        """The first view that had each process as a member."""
+        """By process: the number of the first view that had it as a member."""
         self._excluding: dict[View, bool] = {}
-        """Whether a view lacks a member of an earlier one."""
+        """By view: whether it lacks a member of an earlier view."""
         self._within: set[str] = set()
         """The processes that are in a view that lacks an earlier member."""
 

@@ -39,7 +39,7 @@ class VirtualSynchrony(Checker):
 
     def __init__(self) -> None:
         super().__init__()
-        self._moves: dict[object, Move] = {}  # the first move of each way; all later ones are compared with it
+        self._moves: dict[object, Move] = {}  # by old and new view: the first move, to compare later ones with
 
     def check(self, now: Observation, histories: Histories) -> Violation | None:
         move = now.move
@@ -98,7 +98,10 @@ class Atomicity(Checker):
         )
 
     def explained_by(self, histories: Histories) -> str:
-        """Blames SendingViewDelivery if all senders have delivered their messages in the end, so that none is lost."""
+        """Returns "SendingViewDelivery" if every sender has delivered its own messages eventually, and "" otherwise.
+
+        In the first case no message is lost, and the real fault is that a message was delivered in a later view.
+        """
         for name, process in histories.processes.items():
             left = max((place for place, event in process.ends if isinstance(event, Installed | Left)), default=0)
             for multicast in process.multicasts:
@@ -108,7 +111,10 @@ class Atomicity(Checker):
 
 
 def _left_view(now: Observation) -> Installed | None:
-    """Returns the install that began the view that a process leaves by this event, for the next one or altogether."""
+    """Returns the install of the view that the event `now` ends, by installing the next view or by leaving the group.
+
+    The result is None for any other event.
+    """
     if now.move is not None:
         return now.move.source
     return now.installed if isinstance(now.event, Left) else None
@@ -116,7 +122,10 @@ def _left_view(now: Observation) -> Installed | None:
 
 @attrs.frozen(kw_only=True, eq=False)
 class _Due:
-    """A message that all members of a view must have delivered when they leave it, and the event that shows why."""
+    """A message that all members of a view must deliver before they leave that view.
+
+    `shown` is the multicast or the delivery that places the message in the view.
+    """
 
     message: Message
     shown: Multicast | Delivery
@@ -124,7 +133,10 @@ class _Due:
 
 @attrs.frozen(eq=False)
 class _StableReport:
-    """A report that a message is stable; `ends` is the length of its process's list `ends` at that time."""
+    """An event that tells a process that a message is stable, with the view in which it happens.
+
+    `ends` is the number of installs and leaves that the process had made before the event.
+    """
 
     event: ToldSafe
     installed: Installed
@@ -132,7 +144,13 @@ class _StableReport:
     ends: int
 
     def has_since(self, member: str, view: View) -> bool:
-        """Says whether `member` was in all views of the process since `view`. Spec: VSProperties!Remaining."""
+        """Returns whether `member` was in every view that the notified process installed after `view`, up to this
+        report.
+
+        If so, the report that the message is stable must cover that member, too.
+
+        Spec: VSProperties!Remaining.
+        """
         installed = (event.view for _, event in self.process.ends[: self.ends] if isinstance(event, Installed))
         return member in self.installed.view.members and all(
             member in each.members for each in installed if each.id > view.id
@@ -140,7 +158,11 @@ class _StableReport:
 
 
 class _AllDeliver(Checker, ABC):
-    """All members of a view must have delivered certain messages of it when they leave it."""
+    """The base class for guarantees that require all members of a view to deliver certain messages before leaving the
+    view.
+
+    Such a message is called *due* in that view.
+    """
 
     def __init__(self) -> None:
         super().__init__()
@@ -151,10 +173,15 @@ class _AllDeliver(Checker, ABC):
 
     @abstractmethod
     def _without_it(self, now: Observation, end: ServiceEvent, due: _Due) -> Violation:
-        """Returns the violation that a member left the view, by the event `end`, without the message."""
+        """Returns the violation to report when a member has left a view, by the event `end`, without delivering a due
+        message.
+        """
 
     def _becomes_due(self, now: Observation, due: _Due) -> Violation | None:
-        """Notes that a message is due; returns the violation if a member has left the view without it."""
+        """Records that all members of a view must deliver a message before they leave that view.
+
+        Returns a violation if a member has already left the view without the message.
+        """
         view = due.shown.view
         self._due.setdefault(view.id, {}).setdefault(view, {})[due.message.key] = due
         for member in view.members:
@@ -165,7 +192,10 @@ class _AllDeliver(Checker, ABC):
         return None
 
     def _leaves(self, now: Observation, source: Installed) -> Violation | None:
-        """Notes that a process leaves a view; returns the violation if it lacks a message that is due."""
+        """Records that a process leaves the view that `source` installed.
+
+        Returns a violation if the process has not delivered a message that all members of that view must deliver.
+        """
         name, place, view_id = now.process.name, now.process.ends[-1].place, source.view.id
         self._gone.setdefault((name, view_id), []).append(ViewEnd(place, now.event))
         for view, messages in self._due.get(view_id, {}).items():
@@ -280,14 +310,20 @@ class SafeIndication(_AllDeliver):
         return self._missed(now, shown.message, shown.view.members, histories)
 
     def _crashed(self, now: Observation, event: Crashed, histories: Histories) -> Violation | None:
-        """Returns the violation if the view of a process that crashes relied on its having a message."""
+        """Returns a violation if a process crashes without having delivered a message that was reported as stable in
+        its view.
+        """
         told = (histories.messages[key] for key in self._reports)
         return next(filter(None, (self._missed(now, each, (event.process,), histories) for each in told)), None)
 
     def _missed(
         self, now: Observation, message: Message, members: Iterable[str], histories: Histories
     ) -> Violation | None:
-        """Returns the violation if one of these processes has crashed without a message that counted as stable."""
+        """Returns a violation if one of `members` has crashed without delivering `message`, although it was reported as
+        stable.
+
+        A report does not count if the notified process had already installed a view without the crashed member.
+        """
         lacking = [(member, crash_in(histories, member)) for member in members if member not in message.deliveries]
         crashes = {member: crash for member, crash in lacking if crash is not None}
         if not crashes:
@@ -324,7 +360,11 @@ class SafeIndication(_AllDeliver):
         )
 
     def explained_by(self, histories: Histories) -> str:
-        """Blames SendingViewDelivery if the message was delivered in the end, only not in the view of its multicast."""
+        """Returns "SendingViewDelivery" if the missing message was delivered, but only in other views than it was
+        multicast in.
+
+        Otherwise the result is "", and the violation is reported for this guarantee.
+        """
         if self._lacking is None or not isinstance(self._lacking.shown, Multicast):
             return ""
         views = {delivery.view.id for delivery in self._lacking.message.deliveries.values()}

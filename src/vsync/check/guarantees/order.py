@@ -1,12 +1,13 @@
 """The guarantees about the order of deliveries. Each has a checker with the name of its formula in VSProperties.
 
 For each process, a checker keeps a summary that says in constant time (or in the size of the group) whether an event
-can break the guarantee. Only then does it search the histories for the contradicting events, which decide. So the
-summary may be coarse when a trace is also wrong in other ways, and still no event is misreported.
+can break the guarantee. Only then does the checker search the histories for the contradicting events, and that search
+decides. So the summary may be inexact when a trace is also wrong in other ways, and still no event is misreported.
 
-"Reliable" means gap-free. A gap shows when a process leaves a view (it installs another, leaves the group or crashes)
-and has delivered a message of that view, but not an earlier one that it requires. No process needs the messages of a
-view that it was never in: a new member may be given a message whose predecessors came before it.
+"Reliable" means that no message is skipped. In this module, a *gap* is such a skipped message, and not a loss in a log.
+A gap is detected when a process leaves a view, by installing another, leaving the group or crashing. The process has
+then delivered a message of that view, but not an earlier message that must come with it. No process needs the messages
+of a view that it was never in: a new member may get a message whose predecessors were sent before it joined.
 
 Spec: VSProperties, "Order". Paper: 3.1 (CBCAST); Chockler, Keidar, Vitenberg 2001, section 6.
 """
@@ -36,11 +37,11 @@ _ORDERED_WITH: Final = {
     UNIFORM: (ABCAST, GBCAST),
     GBCAST: _ALL,
 }
-"""For each primitive, those that it is ordered with: each is ordered among itself, and GBCASTs against all."""
+"""By primitive: the primitives whose messages are ordered with its own. GBCASTs are ordered with all messages."""
 
 
 def _kind(multicast: Multicast) -> str:
-    """Returns the primitive; ABCASTs are of one kind, whether uniform or not."""
+    """Returns the primitive of `multicast`, but counts a uniform ABCAST as an ABCAST."""
     primitive = multicast.event.primitive
     return ABCAST if primitive == UNIFORM else primitive
 
@@ -83,7 +84,11 @@ class FIFO(Checker):
         return None
 
     def _multicast_afterwards(self, now: Observation, multicast: Multicast, histories: Histories) -> Violation | None:
-        """Checks the deliveries that came before this multicast in the trace. They could not be checked then."""
+        """Checks the deliveries of a message whose multicast appears only now in the trace.
+
+        Those deliveries could not be checked earlier, because the position of the message in its sender's order was
+        unknown.
+        """
         for name, first in multicast.message.deliveries.items():
             for later in histories.processes[name].deliveries:
                 for before in _others(later, multicast):
@@ -113,7 +118,11 @@ class FIFO(Checker):
 
 
 def _others(delivery: Delivery, of: Multicast) -> Iterator[Multicast]:
-    """Yields the multicasts of the delivered message by the sender of `of` that are ordered with it."""
+    """Yields the multicasts of the message in `delivery` that FIFO order relates to the multicast `of`.
+
+    These have the same sender as `of`, and a primitive that is ordered with it. Nothing is yielded if both are about
+    the same message.
+    """
     if delivery.message is not of.message:
         for multicast in delivery.message.multicasts:
             if multicast.sender == of.sender and _kind(multicast) in _ORDERED_WITH[of.event.primitive]:
@@ -152,7 +161,10 @@ class ReliableFIFO(Checker):
             reached[multicast.sender, multicast.view.id] = multicast
 
     def _done(self, now: Observation, histories: Histories) -> Violation | None:
-        """Looks for gaps before the messages that a process has delivered, now that it leaves a view."""
+        """Returns a violation if the process that now leaves a view has skipped a message.
+
+        A message is skipped if the process has delivered a later message of the same sender and view.
+        """
         name = now.process.name
         for (sender, view_id), last in self._reached.pop(name, {}).items():
             if not now.process.was_in(view_id, now.process.place):
@@ -250,11 +262,14 @@ class Causal(Checker):
         return None
 
     def _ordered_with(self, multicast: Multicast) -> tuple[str, ...]:
-        """Returns the primitives that a multicast is ordered with."""
+        """Returns the primitives whose messages must be delivered in causal order relative to `multicast`."""
         return _ORDERED_WITH[multicast.event.primitive]
 
     def _causes_it(self, cause: Message, effect: Multicast) -> bool:
-        """Says whether a message may have caused a multicast that is ordered with it."""
+        """Returns whether causal order requires the message `cause` to be delivered before the message of `effect`.
+
+        This is so if `cause` may have caused `effect`, and their primitives are ordered with each other.
+        """
         return cause.within(effect.past) and any(
             _kind(effect) in self._ordered_with(multicast) for multicast in cause.multicasts
         )
@@ -309,7 +324,7 @@ class ReliableCausal(Checker):
         self._causes: defaultdict[str, Past] = defaultdict(dict)
         """For each process: everything that may have caused its deliveries so far."""
         self._views: defaultdict[str, dict[int, bool]] = defaultdict(dict)
-        """The views of the messages that a process delivered since it last left one; whether any had a cause."""
+        """By process and sending view, for the deliveries since it last left a view: whether any had a cause."""
         self._complete: dict[tuple[str, str, int], int] = {}
         """By receiver, sender and view: how many of the first multicasts are known to be delivered without a gap."""
 
@@ -329,7 +344,10 @@ class ReliableCausal(Checker):
         add_past(self._causes[process], multicast)
 
     def _done(self, now: Observation, histories: Histories) -> Violation | None:
-        """Looks for causes that a process has not delivered, now that it leaves a view."""
+        """Returns a violation if the process that now leaves a view has delivered a message, but not one of its causes.
+
+        Only causes that were multicast in the same view as the message count.
+        """
         causes = self._causes[now.process.name]
         for view_id, caused in self._views.pop(now.process.name, {}).items():
             if not now.process.was_in(view_id, now.process.place):
@@ -346,7 +364,11 @@ class ReliableCausal(Checker):
         return None
 
     def _gaps(self, process: Process, view_id: int, causes: Past, histories: Histories) -> Iterator[Multicast]:
-        """Yields the multicasts of the view that are among `causes` and that the process has not delivered."""
+        """Yields the multicasts in view number `view_id` that `process` has skipped.
+
+        These are the multicasts that it has not delivered, although they are in `causes`, the causal past of its
+        deliveries.
+        """
         name = process.name
         for sender, sent in histories.sent[view_id].items():
             count = causes.get((sender, False), 0)
@@ -361,7 +383,7 @@ class ReliableCausal(Checker):
                     break
                 if name not in multicast.message.deliveries:
                     yield multicast
-        # A message with several marks may be among the causes although its sender's count does not reach it.
+        # A message with several positions in the vector clock may be a cause without reaching its sender's count.
         for message in histories.irregular:
             if name not in message.deliveries and message.within(causes):
                 yield from (multicast for multicast in message.multicasts if multicast.view.id == view_id)

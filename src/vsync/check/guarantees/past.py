@@ -1,18 +1,21 @@
-"""The histories of one group, or of all groups together, stored so that each guarantee can be checked event by event.
+"""An index of the events so far, from which each guarantee can be checked event by event.
 
-This is the variable `history` of VSProperties with an index. For each process it has the view and the deliveries; for
-each message, its multicasts and the processes that delivered it. The checkers read it; it checks nothing itself.
+This is the variable `history` of VSProperties, for one group or for all groups together. For each process it has the
+view and the deliveries. For each message it has the multicasts, and the processes that delivered it. The checkers read
+the index, which checks nothing itself.
 
 The histories of a group are based on those of all groups together, `whole`. An event is recorded there first, then in
 the groups that it belongs to. A group takes from `whole` what does not depend on one group: the causal past of a
-multicast, and its number among those of its sender.
+multicast, and its number among the multicasts of its sender.
 
-Causal pasts. The messages that may have caused a multicast form a set. It is stored as a vector: for each sender, how
-many of its multicasts are in the set. That is exact, because a set that contains a multicast contains all earlier ones
-of the same sender. But a trace can be wrong and contain a delivery of a message that nobody has multicast yet. Such
-deliveries are counted like multicasts, in a separate component for each process that makes them. So a message is
-identified by *marks*, each a component and a count, and a past contains the message if it contains one of its marks. In
-a correct trace, each message has exactly one mark.
+The *causal past* of a multicast is the set of messages that may have caused it. It is stored as a vector clock: for
+each sender, how many of its multicasts are in the set. That is exact, because a set that contains a multicast contains
+all earlier multicasts of the same sender.
+
+But a wrong trace can contain a delivery of a message that nobody has multicast yet. Such deliveries are counted like
+multicasts, in a separate component of the vector for each process that makes them. So a message may have several
+positions in the vector, each a component and a count. The code calls them the message's `marks`. A past contains the
+message if it reaches one of these positions. In a correct trace, each message has exactly one.
 
 Spec: VSProperties, "Histories"; VSGroups. Paper: 2.4; Birman, Schiper, Stephenson 1991 (vectors as causal pasts).
 """
@@ -45,11 +48,14 @@ from vsync.traces.groups import MessageKey
 ABCASTS = (ABCAST, UNIFORM)
 
 Component = tuple[str, bool]
-"""A process and a flag. With False it stands for the process's multicasts; with True, for its deliveries of messages
-that nobody had multicast yet. It is a plain tuple, because several are made for each event."""
+"""The key of one counter in a vector clock: the name of a process, and a flag.
+
+With False, the counter is for the process's multicasts. With True, it is for the process's deliveries of messages that
+nobody had multicast yet. This is a plain tuple, because several are made for each event.
+"""
 
 Past = dict[Component, int]
-"""A set of messages: for each component, how many of its first messages are in the set."""
+"""A set of messages as a vector clock: for each component, how many of its first messages are in the set."""
 
 
 class ViewEnd(NamedTuple):
@@ -61,10 +67,13 @@ class ViewEnd(NamedTuple):
 
 @attrs.define(kw_only=True, eq=False)
 class Multicast:
-    """A multicast, with its causal past.
+    """A recorded multicast, with its causal past: the messages that may have caused it.
 
-    `number` counts the multicasts of its sender; `installed` began its view. Of its past it stores only `news`: what
-    was not in the past of `previous`, the sender's multicast before it.
+    `number` is its position among the multicasts of its sender, and `place` its position among all events of its
+    sender. `installed` is the install of its view.
+
+    The past is stored incrementally. `news` has only what was not in the past of `previous`, the sender's preceding
+    multicast.
     """
 
     event: Multicasted
@@ -79,14 +88,14 @@ class Multicast:
 
     @property
     def past(self) -> Past:
-        """Everything that may have caused it; recomputed on each call."""
+        """The messages that may have caused this multicast, as a vector clock. Each access computes it again."""
         past: Past = {}
         add_past(past, self)
         return past
 
     @property
     def caused(self) -> bool:
-        """Whether its past is not empty."""
+        """Whether any message may have caused this multicast."""
         return bool(self.news) or self.previous is not None
 
     @property
@@ -100,7 +109,11 @@ class Multicast:
 
 @attrs.define(kw_only=True, eq=False)
 class Delivery:
-    """A delivery: its place in the history of its process, and the install that began its view."""
+    """A recorded delivery of a message.
+
+    `place` is its position among the events of its process, and `installed` is the install of the view in which it
+    happens.
+    """
 
     event: Delivered
     message: "Message"
@@ -115,7 +128,11 @@ class Delivery:
 
 @attrs.define(kw_only=True, eq=False)
 class Message:
-    """A message: its multicasts (one, in a correct trace), and the first delivery by each process."""
+    """A message with its multicasts, of which a correct trace has one, and its deliveries.
+
+    `deliveries` has the first delivery by each process, and `repeated` has any further ones. `marks` has the positions
+    of the message in vector clocks, each a component and a count.
+    """
 
     id: str
     key: MessageKey
@@ -129,31 +146,39 @@ class Message:
         return any(past.get(component, 0) >= count for component, count in self.marks)
 
     def is_delivered_by(self, process: str, place: int) -> bool:
-        """Says whether a process had delivered this message before a place in its history."""
+        """Returns whether `process` has delivered this message before position `place` among its events."""
         delivery = self.deliveries.get(process)
         return delivery is not None and delivery.place < place
 
 
 @attrs.frozen(kw_only=True, eq=False)
 class Move:
-    """A change of view: a process went from one view to another after these deliveries."""
+    """The step of one process from one view to another, with what it delivered in the old view.
+
+    `source` is the install of the old view, and `target` is the install of the new view.
+    """
 
     process: str
     source: Installed
     target: Installed
     delivered: dict[MessageKey, Delivery]
     abcasts: list[Delivery]
-    """Its deliveries of ABCASTs in the first view, of all groups, in order."""
+    """The process's deliveries of ABCASTs during the old view, in order, including ABCASTs to other groups."""
 
     @property
     def way(self) -> object:
-        """A key that is equal for processes that move together. Spec: VSProperties!Way."""
+        """A key that is equal for all processes that go from the same old view to the same new view.
+
+        Spec: VSProperties!Way.
+        """
         return tuple((each.view.id, frozenset(each.view.members)) for each in (self.source, self.target))
 
 
 @attrs.define(kw_only=True, eq=False)
 class Process:
-    """The history of one process: its view, its past, its deliveries, and the places where it left a view."""
+    """The history of one process: its current view, its multicasts, deliveries and view changes, and its causal
+    past.
+    """
 
     name: str
     whole: "Process | None" = None
@@ -170,17 +195,17 @@ class Process:
     past: Past = attrs.field(factory=dict)
     """Everything that may have caused its next multicast; only in the histories of all groups."""
     news: Past = attrs.field(factory=dict)
-    """What has been added to its past since its last multicast."""
+    """What has been added to `past` since the process's last multicast."""
     unsent: int = 0
     """How many messages it has delivered that nobody had multicast."""
     since_install: int = 0
     """How many deliveries it had made when it installed its view."""
     abcasts_since_install: int = 0
-    """How many ABCASTs, of all groups, it had delivered by then."""
+    """How many ABCASTs, of all groups, the process had delivered when it installed its current view."""
     gaps: int = 0
-    """How many gaps its log had at its last install or leave."""
+    """How many gaps in the process's log precede its last install or leave."""
     crash_after_gap: CrashedAfterGap | None = None
-    """Its crash, if that follows a gap, and so is not among its `ends`."""
+    """The crash of the process, if it comes after a gap in the log. Such a crash is not in `ends`."""
 
     def passes_gap(self, event: Installed | Left) -> bool:
         """Notes an install or a leave, and says whether a gap lies between it and the previous one."""
@@ -192,7 +217,10 @@ class Process:
         return self.whole.abcasts if self.whole else self.abcasts
 
     def was_in(self, view_id: int, place: int) -> bool:
-        """Says whether the process had installed a view with this number before `place`, and not left since."""
+        """Returns whether the process had installed view number `view_id` before position `place` among its events.
+
+        The result is false if the process had left the group, or crashed, between that install and `place`.
+        """
         for end in reversed(self.ends):
             if end.place >= place:
                 continue
@@ -203,16 +231,16 @@ class Process:
         return False
 
     def end_after(self, place: int, view_id: int) -> ViewEnd | None:
-        """Returns the first event after `place` by which the process left a view, with its place.
+        """Returns the first install, leave or crash of this process after position `place`, or None if there is none.
 
-        Only events count before which the process had installed a view with this number, and not left since.
+        Only an event counts that comes after the process has installed view number `view_id`, with no leave in between.
         """
         return next((end for end in self.ends if end.place > place and self.was_in(view_id, end.place)), None)
 
 
 @attrs.define(kw_only=True, eq=False)
 class Observation:
-    """An event, with what the histories know about it once it is recorded."""
+    """An event as the checkers get it, together with its process, its view and the records that it has created."""
 
     event: ServiceEvent
     process: Process
@@ -224,7 +252,7 @@ class Observation:
     """The message that the process is told is stable."""
     move: Move | None = None
     ends: bool = False
-    """Whether the process leaves a view by this event."""
+    """Whether the event is an install, a leave or a crash, and so ends the process's current view."""
     belated: bool = False
     """Whether this is a multicast of a message that was already multicast or delivered."""
     misdelivered: bool = False
@@ -234,7 +262,9 @@ class Observation:
 
     @property
     def certain_move(self) -> Move | None:
-        """The move, unless a gap lies within it."""
+        """The view change that this event makes, or None if there is none, or if a gap lies between the two
+        installs.
+        """
         return None if self.after_gap else self.move
 
     @property
@@ -243,7 +273,10 @@ class Observation:
 
 
 class Histories:
-    """The histories of the processes in one group, based on `whole`; or, without `whole`, in all groups."""
+    """An index of the events so far, by process and by message, for one group or for all groups together.
+
+    The object for a group is given `whole`, which is the object for all groups together.
+    """
 
     def __init__(self, whole: "Histories | None" = None) -> None:
         self.whole = whole
@@ -255,7 +288,10 @@ class Histories:
 
     @property
     def irregular(self) -> list[Message]:
-        """The messages with more than one mark, which only incorrect traces have."""
+        """The messages that have more than one position in the vector clocks.
+
+        Only an incorrect trace has such messages: they were multicast twice, or delivered before they were multicast.
+        """
         if self.whole is None:
             return list(self._irregular.values())
         return [self.messages[key] for key in self.whole._irregular if key in self.messages]
@@ -263,7 +299,9 @@ class Histories:
     def record(
         self, event: ServiceEvent, primitive: str = CBCAST, in_whole: Observation | None = None
     ) -> Observation | None:
-        """Adds one event and returns what is known about it; None if no guarantee concerns it.
+        """Adds one event to the histories, and returns the `Observation` that the checkers get for it.
+
+        The result is None if no guarantee concerns this kind of event.
 
         `primitive` is the kind of multicast of the event's message. In the histories of a group, `in_whole` is what the
         histories of all groups returned for the event.
@@ -291,9 +329,10 @@ class Histories:
                 return None
 
     def chain(self, cause: Message, effect: Multicast) -> tuple[ServiceEvent, ...]:
-        """Returns events by which `cause` may have caused `effect`, from the first multicast to the second.
+        """Returns a chain of events that shows how the message `cause` may have caused the multicast `effect`.
 
-        Each message of the chain was delivered, or multicast, by the sender of the next before that multicast.
+        The chain begins with the multicast of `cause` and ends with `effect`. The sender of each message in the chain
+        had delivered or multicast the previous message.
         """
         if self.whole is not None and effect.whole is not None:
             return self.whole.chain(self.whole.messages[cause.key], effect.whole)
@@ -313,7 +352,12 @@ class Histories:
     def _earlier_step(
         self, cause: Message, effect: Multicast, passed: set[Multicast]
     ) -> tuple[ServiceEvent, Multicast] | None:
-        """Returns the event by which the sender of `effect` learnt of `cause` or of another message of the chain."""
+        """Finds one step backwards along a causal chain from the multicast `effect` to the message `cause`.
+
+        Returns the event by which the sender of `effect` got the previous message of the chain, and the multicast of
+        that message. The result is None if there is no such step. The multicasts in `passed` are already in the chain,
+        and are skipped.
+        """
         process = self.processes[effect.sender]
         own: list[Multicast | Delivery] = [*process.deliveries, *process.multicasts]
         own = sorted((seen for seen in own if seen.place < effect.place), key=lambda seen: seen.place)
@@ -390,7 +434,7 @@ class Histories:
         # The multicast keeps the old dict, so the process needs a new one.
         process.news = {(process.name, False): multicast.number}
         if belated:
-            # Whoever has the message already did not get this multicast's causes with it.
+            # The processes that already have the message did not get the causes of this multicast with it.
             for holder in self._holders(message):
                 for each in message.multicasts:
                     _include(holder, each)
@@ -422,7 +466,9 @@ class Histories:
     # -- helpers
 
     def _process(self, name: str) -> Process:
-        """Returns the history of a process, advanced by one place for the event that is being recorded."""
+        """Returns the history of the process `name`, and advances its event counter for the event that is being
+        recorded.
+        """
         process = self.processes.get(name)
         if process is None:
             whole = self.whole.processes[name] if self.whole else None
@@ -452,7 +498,10 @@ class Histories:
 
 
 def crash_in(histories: Histories, process: str) -> ServiceEvent | None:
-    """Returns the crash of a process, whether it was ever in the group of these histories or not."""
+    """Returns the crash event of `process`, or None if it has not crashed.
+
+    The process need never have been in the group of `histories`. A crash that follows a gap in the log is not returned.
+    """
     own = (histories.whole or histories).processes.get(process)
     if own and own.ends and isinstance(own.ends[-1].event, Crashed):
         return own.ends[-1].event
@@ -460,7 +509,11 @@ def crash_in(histories: Histories, process: str) -> ServiceEvent | None:
 
 
 def crash_in_known_view(histories: Histories, process: str) -> ServiceEvent | None:
-    """Returns the crash of a process, unless a gap lies between that and its last install or leave in this group."""
+    """Returns the crash event of `process`, provided that we know in which view of this group it crashed.
+
+    The result is None if the process has not crashed. It is also None if a gap lies between the crash and the process's
+    last install or leave in the group of `histories`.
+    """
     own = (histories.whole or histories).processes.get(process)
     if own is None or own.crash_after_gap is None:
         return crash_in(histories, process)
@@ -469,10 +522,12 @@ def crash_in_known_view(histories: Histories, process: str) -> ServiceEvent | No
 
 
 def add_past(past: Past, multicast: Multicast) -> Past:
-    """Adds everything that may have caused a multicast to `past`, a union of such pasts; returns what was added.
+    """Adds all messages that may have caused `multicast` to the vector clock `past`, and returns the entries that have
+    grown.
 
-    If `past` contains an earlier multicast of the sender, it also contains the past of that one. So only the news since
-    then are added, and an event of a long trace costs no more than one of a short trace.
+    `past` must be a union of the causal pasts of multicasts. If it contains an earlier multicast of the same sender, it
+    therefore contains that multicast's past, too. So only the increments since that multicast are added, and an event
+    of a long trace costs no more than one of a short trace.
     """
     has = past.get((multicast.sender, False), 0)
     added: Past = {}

@@ -24,12 +24,12 @@ class Violation:
 
     Attributes:
         guarantee: The name of the guarantee.
-        line: The line of the event at which it becomes false.
+        line: The line of the event at which the guarantee becomes false.
         others: The lines of the other events that are needed for the contradiction.
         sentence: A description for people.
         group: The group; empty for the default group and for all groups together.
-        unless: Empty, except for a conflict at the end of the logs: what would have to be missing from them to make
-            it legal, such as "a or b has failed or left". `line` is then the last of its events.
+        unless: Normally empty. If missing events could explain the violation, this says which, such as "a or b has
+            failed or left". `line` is then the line of the violation's last event.
     """
 
     guarantee: str
@@ -41,21 +41,23 @@ class Violation:
 
     @property
     def lines(self) -> tuple[int, ...]:
-        """The lines of all these events, in the order of the file."""
+        """The lines of all events that take part in the violation, in the order of the file."""
         return tuple(sorted({self.line, *self.others}))
 
 
 class Checker(ABC):
-    """Checks one guarantee, event by event, in one group. The first paragraph of a subclass's docstring is its rule.
+    """The base class for checking one guarantee, event by event, in one group.
+
+    The first paragraph of a subclass's docstring is shown to users as the rule of the guarantee.
 
     Attributes:
-        formula: Its name in the specification.
-        needs: The kinds of events without which a trace says nothing about it.
-        concerns: The kinds of events that `check` must see. The extra kind `belated` is a multicast of a message that
-            was already multicast or delivered; a checker that sees multicasts sees these, too. Only those that name
-            `CRASH_AFTER_GAP` see such a crash.
+        formula: The name of the guarantee's formula in the specification.
+        needs: The kinds of events without which the guarantee cannot be checked.
+        concerns: The kinds of events that `check` is called for. There are two extra kinds. `belated` is a multicast of
+            a message that was already multicast or delivered; a checker that lists `multicast` gets these, too.
+            `CRASH_AFTER_GAP` is a crash after a gap in the log, which a checker gets only if it lists that kind.
         unexercised: Completes the sentence "it was not exercised: ...".
-        across_groups: Whether it is checked once for all groups together.
+        across_groups: Whether the guarantee is checked once for all groups together.
     """
 
     formula: ClassVar[str]
@@ -72,7 +74,11 @@ class Checker(ABC):
         self.cases = 0
 
     def explained_by(self, histories: Histories) -> str:
-        """Returns the guarantee that really causes the violation, given the whole trace; usually ""."""
+        """Returns the name of another guarantee whose violation is the real cause of this checker's violation.
+
+        This is called once the whole trace is in `histories`. The default result, "", means that there is no such
+        guarantee.
+        """
         return ""
 
     @abstractmethod
@@ -80,7 +86,11 @@ class Checker(ABC):
         """Returns the violation if the event `now` makes the formula false."""
 
     def violation(self, sentence: str, now: ServiceEvent, *others: ServiceEvent | None) -> Violation:
-        """Returns the violation by the event `now`; entries of `others` that are None are left out."""
+        """Creates a `Violation` of this checker's guarantee, which the event `now` causes.
+
+        `sentence` describes it, and `others` are the other events involved. Entries of `others` that are None are left
+        out.
+        """
         lines = {other.line for other in others if other is not None} - {now.line}
         return Violation(
             guarantee=guarantee_name(type(self)),
@@ -121,16 +131,19 @@ FOLLOWS: Final[dict[str, tuple[str, ...]]] = {
     "ReliableFIFO": ("ReliableCausal",),
     "WeakTotalOrder": ("ABCASTOrder",),
 }
-"""The guarantees that an event may break only because it breaks the one on the left.
+"""By guarantee: the other guarantees that an event may break merely because it breaks the first.
 
-If one event breaks both, the ones on the right are reported as following. For instance, a second delivery of a message
-may be in the wrong view or out of order; a delivery outside any view is in no view of another process; an excluded
-process did not multicast in the view that excludes it; causal order includes the order of each sender.
+If one event breaks both, the others are reported as following from the first. For example:
+
+- A second delivery of a message may also be in the wrong view, or out of order.
+- A delivery outside all views cannot be in the same view as another process's delivery.
+- An excluded process cannot have multicast in the view that excludes it.
+- Causal order includes the order of each sender.
 """
 
 
 def guarantee(formula: str) -> Callable[[type[Checker]], type[Checker]]:
-    """Registers a checker for a formula, for instance "VSProperties!VirtualSynchrony"."""
+    """Returns a decorator that registers a checker class for `formula`, such as "VSProperties!VirtualSynchrony"."""
 
     def register(checker: type[Checker]) -> type[Checker]:
         checker.formula = formula
@@ -147,5 +160,5 @@ def guarantee_name(checker: type[Checker]) -> str:
 
 
 def at(event: ServiceEvent) -> str:
-    """Returns the line of an event, as part of a sentence."""
+    """Returns the line number of `event` as a phrase such as "line 7"."""
     return f"line {event.line}"

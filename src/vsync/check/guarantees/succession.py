@@ -21,11 +21,14 @@ import attrs
 from vsync.traces.format import Crashed, Installed, Left, ServiceEvent
 
 CrashOf = Callable[[str], ServiceEvent | None]
-"""The crash of a process, if it has crashed; it may never have been in the group."""
+"""A function that returns the crash of a process, or None. The process need never have been in the group."""
 
 
 class NoSurvivor(NamedTuple):
-    """No member survives from `source` to `target`; `ends` is what the members of both views did instead."""
+    """Two successive views, installed by `source` and `target`, between which no member survives.
+
+    `ends` has, for each member of both views, the crash, the leave or the fresh join that kept it from surviving.
+    """
 
     source: Installed
     target: Installed
@@ -43,7 +46,7 @@ class _Install(NamedTuple):
     place: int  # its position among the installs and leaves of its process
     event: Installed
     moved: bool  # whether the process came from another view
-    follows_lost_views: bool  # whether it may have gone through earlier views in a gap, and then left
+    follows_lost_views: bool  # whether the process may have installed earlier views in a gap, and then left
 
 
 class _Leave(NamedTuple):
@@ -53,17 +56,21 @@ class _Leave(NamedTuple):
 
 @attrs.define(eq=False)
 class _ViewHistory:
-    """What one process has done in the group."""
+    """The installs and leaves of one process in one group."""
 
     place: int = 0  # how many installs and leaves it has made
-    # Its installs of a view later than all before. So `numbers`, which has their view numbers, can be bisected.
+    # The installs whose view numbers exceed all earlier ones. So `numbers`, which has those numbers, is sorted.
     installs: list[_Install] = attrs.field(factory=list)
     numbers: list[int] = attrs.field(factory=list)
     left: dict[int, _Leave] = attrs.field(factory=dict)  # its first leave in each view, by the view's number
     has_lost_views: bool = False  # whether it has left after a gap, and installed nothing since
 
     def fate_after(self, view: int) -> _Fate | None:
-        """Returns whether the process has survived from this view to the next; None if no install or leave says so."""
+        """Returns whether the process has survived from view number `view` to the next, with the event that decides
+        this.
+
+        The result is None if no install or leave has decided it yet.
+        """
         index = bisect_left(self.numbers, view + 1)
         leave = self.left.get(view)
         if index < len(self.installs):
@@ -77,10 +84,13 @@ class _ViewHistory:
 
 
 class Succession:
-    """The views of one group, and who survives from each to the next.
+    """Checks that some member survives from each view of a group to the next view.
 
-    A pair of successive views goes by the number of the first. Once both views are installed somewhere, the pair is
-    either decided or in `_watched`. Each method returns the first pair that the event leaves without a survivor.
+    A pair of successive views is identified by the number of its first view. Once both views are installed somewhere,
+    the pair is either decided, or `_watched` names a member that may still survive.
+
+    `installed`, `left` and `crashed` record an event. Each returns the first pair of views that the event leaves
+    without a survivor, or None.
     """
 
     def __init__(self) -> None:
@@ -92,7 +102,10 @@ class Succession:
         self._watching: defaultdict[str, list[int]] = defaultdict(list)
 
     def installed(self, event: Installed, moved: bool, crash_of: CrashOf) -> NoSurvivor | None:
-        """Notes an install; ``moved`` says whether its process came from another view, or may have."""
+        """Records an install, and returns the pair of successive views that it leaves without a survivor, or None.
+
+        ``moved`` says whether the process came directly from another view, or may have done so.
+        """
         history, number = self._histories[event.process], event.view.id
         history.place += 1
         if not history.numbers or number > history.numbers[-1]:
@@ -107,7 +120,10 @@ class Succession:
         return self._find(number - 1, crash_of) or self._find(number, crash_of)
 
     def left(self, event: Left, view: int, crash_of: CrashOf) -> NoSurvivor | None:
-        """Notes that a process leaves the group in this view."""
+        """Records that a process leaves the group while it is in view number ``view``.
+
+        Returns the pair of successive views that now has no survivor, or None.
+        """
         history = self._histories[event.process]
         history.place += 1
         history.left.setdefault(view, _Leave(history.place, event))
@@ -118,11 +134,17 @@ class Succession:
         self._histories[event.process].has_lost_views = True
 
     def crashed(self, event: Crashed, crash_of: CrashOf) -> NoSurvivor | None:
-        """Notes a crash, which ``crash_of`` knows already."""
+        """Records a crash, and returns the pair of successive views that it leaves without a survivor, or None.
+
+        ``crash_of`` must already know this crash.
+        """
         return self._recheck(event.process, inf, crash_of)
 
     def _recheck(self, process: str, last: float, crash_of: CrashOf) -> NoSurvivor | None:
-        """Rechecks the pairs for which this process is watched, up to the pair `last`."""
+        """Looks again for a survivor of each view that `process` was expected to survive, up to view number `last`.
+
+        Returns the first pair of successive views that has no survivor, or None.
+        """
         watching = self._watching[process]
         while watching and watching[0] <= last:
             number = heappop(watching)
@@ -133,7 +155,10 @@ class Succession:
         return None
 
     def _find(self, number: int, crash_of: CrashOf) -> NoSurvivor | None:
-        """Finds a member that survived from this view to the next, or watches one that still may."""
+        """Looks for a member that survives from view `number` to the next view, and returns a `NoSurvivor` if none can.
+
+        If the fate of some member is still open, that member is watched, and the result is None.
+        """
         source, target = self._views.get(number), self._views.get(number + 1)
         if source is None or target is None or number in self._watched:
             return None
@@ -150,7 +175,9 @@ class Succession:
         return NoSurvivor(source, target, tuple(sorted(ends, key=lambda event: event.line)))
 
     def _fate_of(self, name: str, view: int, crash_of: CrashOf) -> _Fate | None:
-        """Returns whether a member has survived from this view to the next; None if it still may."""
+        """Returns whether the member `name` has survived from view number `view` to the next, or None if that is still
+        open.
+        """
         # A member that has reached the next view has survived, even if it has crashed since.
         if name in self._histories and (fate := self._histories[name].fate_after(view)):
             return fate

@@ -1,16 +1,20 @@
 """The guarantees about total order: those of ABCASTs, of uniform ABCASTs and of GBCASTs.
 
-Weak Total Order, ABCAST Order and Strong Total Order demand that one order exists: for the ABCASTs of processes that go
-together from one view to the next, for those of all that install another view, or for the uniform ABCASTs of all
-processes. The deliveries form a graph: each message follows the one that the same process delivered before it. The
-checker keeps the messages in a list that agrees with this graph. A delivery that contradicts the list makes the checker
-rearrange the part between the two places concerned. If that is impossible, the graph has a cycle.
+Three guarantees demand that one order of the messages exists:
+
+- Weak Total Order, for the ABCASTs of processes that go together from one view to the next.
+- ABCAST Order, for the ABCASTs of all processes that install another view.
+- Strong Total Order, for the uniform ABCASTs of all processes.
+
+The deliveries form a graph: each message follows the one that the same process delivered before it. The checker keeps
+the messages in a topological order of this graph. If a delivery contradicts that order, the checker rearranges the
+messages between the two positions concerned. If that is impossible, the graph has a cycle.
 
 Reliable Total Order and GBCAST Order compare what processes had delivered in a view before a message. Such a set is
 stored as an integer with one bit for each message of the view, so comparisons are cheap.
 
 Spec: VSProperties, "Total order". Paper: 3.1 (ABCAST, GBCAST); Chockler, Keidar, Vitenberg 2001, section 6; Pearce and
-Kelly, A Dynamic Topological Sort Algorithm for Directed Acyclic Graphs, 2006 (the list).
+Kelly, A Dynamic Topological Sort Algorithm for Directed Acyclic Graphs, 2006 (the topological order).
 """
 
 from collections import defaultdict
@@ -28,7 +32,7 @@ _Pair = tuple[Delivery, Delivery]
 
 
 class _Crossing(NamedTuple):
-    """One process delivers the message a before b, and another one b before a."""
+    """Four deliveries in which one process ("here") delivers message a before b, and another ("there") b before a."""
 
     a_here: Delivery
     b_here: Delivery
@@ -37,14 +41,14 @@ class _Crossing(NamedTuple):
 
 
 class _FirstDelivery(NamedTuple):
-    """The first delivery of a message, with which all later ones are compared."""
+    """The first delivery of a message, with which all later deliveries of that message are compared."""
 
     delivery: Delivery
     before: int  # what its process had delivered in that view by then, as a bit set of `_Seen`
 
 
 def _describe_cycle(cycle: list[_Pair]) -> str:
-    """Returns a cycle in words."""
+    """Returns a description of a cycle of deliveries, such as "p delivers a before b; q delivers b before a"."""
     return "; ".join(
         f"{a.event.process} delivers {a.message.id} ({at(a.event)}) before {b.message.id} ({at(b.event)})"
         for a, b in cycle
@@ -52,14 +56,19 @@ def _describe_cycle(cycle: list[_Pair]) -> str:
 
 
 class _Together:
-    """The processes that went together from one view to another."""
+    """The orders in which ABCASTs were delivered by the processes that went from the same old view to the same new
+    view.
+    """
 
     def __init__(self) -> None:
         self.moves: dict[tuple[MessageKey, ...], Move] = {}  # one for each sequence of ABCASTs that they delivered
         self.order = _Order()  # agrees with all those sequences
 
     def have_two_of(self, sequence: tuple[MessageKey, ...]) -> bool:
-        """Says whether two of these ABCASTs were delivered by other processes that went the same way."""
+        """Returns whether the processes recorded so far have delivered at least two of the ABCASTs in `sequence`.
+
+        Only then could `sequence` contradict their order, so only then is the guarantee exercised.
+        """
         return sequence in self.moves or sum(map(self.order.has, set(sequence))) >= 2
 
 
@@ -121,7 +130,10 @@ class WeakTotalOrder(Checker):
 
 
 def _crossed(one: list[Delivery], two: list[Delivery]) -> _Crossing | None:
-    """Returns two deliveries of `one` and two of `two` with the same messages in opposite order, if there are any."""
+    """Looks for two messages that the sequences of deliveries `one` and `two` have in opposite orders.
+
+    Returns the four deliveries involved, or None if the sequences agree.
+    """
     # The first and the last place of each message in `two`. They differ if it is delivered twice.
     first: dict[MessageKey, int] = {}
     last: dict[MessageKey, int] = {}
@@ -155,11 +167,11 @@ class ABCASTOrder(Checker):
         """How many ABCASTs each process had delivered when it last moved to another view; 0 for fewer than two."""
         self._order = _Order()
         self._within: set[tuple[str, str]] = set()
-        """The processes, each with a group in which it has a view."""
+        """The pairs of a process and a group in which that process is currently in a view."""
 
     def check(self, now: Observation, histories: Histories) -> Violation | None:
         if now.delivery is not None and now.delivery.primitive in ABCASTS:
-            self._order.add(now.delivery.message.key)  # so the list begins close to the order that comes out
+            self._order.add(now.delivery.message.key)  # so that the initial order is close to the final one
         elif isinstance(now.event, Left):
             self._within.discard((now.process.name, now.event.group))
         elif isinstance(now.event, Installed):
@@ -169,7 +181,11 @@ class ABCASTOrder(Checker):
         return None
 
     def _moves(self, now: Observation) -> Violation | None:
-        """Adds the ABCASTs that a process has delivered since its last move to the order. Only now do they count."""
+        """Adds the ABCASTs that a process has delivered since its last view change to the common order.
+
+        Returns a violation if that creates a cycle. The deliveries count only now, because ABCAST order binds only
+        processes that survive a view change.
+        """
         name, abcasts = now.process.name, now.process.abcasts
         compared = self._compared.get(name, 0)
         if len(abcasts) < 2 or len(abcasts) == compared:
@@ -230,9 +246,10 @@ class StrongTotalOrder(Checker):
 
 
 class _Order:
-    """A graph of which message follows which, and a list of the messages that agrees with it.
+    """A graph of which message was delivered after which, with a topological order that is updated edge by edge.
 
-    `_place` numbers the messages from 0, without gaps. Until the graph has a cycle, each edge leads to a greater place.
+    `_place` has the position of each message in that order, counted from 0 without holes. Until the graph has a cycle,
+    each edge leads to a greater position.
     """
 
     def __init__(self) -> None:
@@ -242,15 +259,17 @@ class _Order:
         self._before: defaultdict[MessageKey, dict[MessageKey, _Pair]] = defaultdict(dict)
 
     def add(self, message: MessageKey) -> None:
-        """Puts a message at the end of the list, if it is not there."""
+        """Appends `message` to the topological order, unless it is already there."""
         self._place.setdefault(message, len(self._place))
 
     def has(self, message: MessageKey) -> bool:
-        """Says whether a message is in the list."""
+        """Returns whether `message` has been added to the order."""
         return message in self._place
 
     def all_follow(self, deliveries: list[Delivery]) -> list[_Pair] | None:
-        """Makes each of a process's deliveries follow the one before; returns the cycle if that closes one."""
+        """Adds an edge between each two consecutive `deliveries` of one process, and returns the first resulting cycle,
+        or None.
+        """
         for delivery in deliveries:
             self.add(delivery.message.key)
         for earlier, later in pairwise(deliveries):
@@ -259,7 +278,9 @@ class _Order:
         return None
 
     def follows(self, earlier: Delivery, later: Delivery) -> list[_Pair] | None:
-        """Makes the message of `later` follow that of `earlier`; returns the cycle if that closes one."""
+        """Adds an edge from the message of `earlier` to the message of `later`, and returns the resulting cycle, or
+        None.
+        """
         a, b = earlier.message.key, later.message.key
         self._after[a].setdefault(b, (earlier, later))
         self._before[b].setdefault(a, (earlier, later))
@@ -282,7 +303,10 @@ class _Order:
         steps: defaultdict[MessageKey, dict[MessageKey, _Pair]],
         within: Callable[[int], bool],
     ) -> dict[MessageKey, MessageKey]:
-        """Returns what can be reached from `start` through places that are `within`, each with the step before it."""
+        """Searches the graph from `start`, and returns each message that it reaches, with its predecessor on the path.
+
+        `steps` has the edges to follow. The search visits only messages whose position in the order satisfies `within`.
+        """
         reached = {start: start}
         waiting = [start]
         while waiting:
@@ -302,7 +326,10 @@ class _Order:
 
 
 def _joined(cycle: list[_Pair]) -> list[_Pair]:
-    """Returns a cycle in which successive deliveries of one process are joined: a, b and b, c become a, c."""
+    """Returns `cycle` with consecutive steps of the same process merged into one.
+
+    For example, "p delivers a before b" and "p delivers b before c" become "p delivers a before c".
+    """
     joined: list[_Pair] = []
     for earlier, later in cycle:
         if joined and _continues(joined[-1], (earlier, later)):
@@ -333,14 +360,19 @@ class _Seen:
         self._of: defaultdict[tuple[str, int], int] = defaultdict(int)  # by process and view: the set
 
     def add(self, delivery: Delivery) -> int:
-        """Adds a delivery, and returns what the process had delivered before it in the same view."""
+        """Records a delivery, and returns the bit set of the messages that its process had delivered before it in that
+        view.
+        """
         bits, owner = self._bits[delivery.view.id], (delivery.event.process, delivery.view.id)
         before = self._of[owner]
         self._of[owner] = before | 1 << bits.setdefault(delivery.message.key, len(bits))
         return before
 
     def in_one_only(self, one: int, two: int, view_id: int) -> MessageKey:
-        """Returns the first message that only one of two different sets contains."""
+        """Returns the first message that is in exactly one of the bit sets `one` and `two`.
+
+        The sets must differ, and both must belong to view number `view_id`.
+        """
         odd = one ^ two
         bit = (odd & -odd).bit_length() - 1  # the lowest that is set
         return list(self._bits[view_id])[bit]
@@ -367,9 +399,9 @@ class ReliableTotalOrder(Checker):
         super().__init__()
         self._seen = _Seen()
         self._first: dict[tuple[int, MessageKey], _FirstDelivery] = {}
-        """By view and message."""
+        """By view and message: the first delivery."""
         self._at_rank: dict[tuple[int, int], Delivery] = {}
-        """By view and rank: the first delivery of a uniform ABCAST after so many others."""
+        """By view and count n: the first delivery by a process that had delivered n uniform ABCASTs in that view."""
 
     def check(self, now: Observation, histories: Histories) -> Violation | None:
         delivery = now.delivery
@@ -400,7 +432,11 @@ class ReliableTotalOrder(Checker):
 def _differing_predecessors(
     now: Observation, delivery: Delivery, first: Delivery, odd: MessageKey, histories: Histories
 ) -> tuple[str, ServiceEvent, ServiceEvent, ServiceEvent | None]:
-    """Returns the sentence and events of a violation: only one of two processes delivered `odd` before a message."""
+    """Returns the arguments for `Checker.violation` when two processes disagree about what precedes a message.
+
+    `first` and `delivery` are their deliveries of that message. Only one of the processes has delivered the message
+    `odd` before it.
+    """
     earlier = _earlier_delivery(delivery, odd, histories) or _earlier_delivery(first, odd, histories)
     assert earlier is not None, "one of the two has delivered it"
     sentence = (
