@@ -50,10 +50,15 @@ class ExplainedEvent:
 
 @attrs.frozen(kw_only=True)
 class Explanation:
-    """Why a trace breaks a guarantee.
+    """The explanation of why a trace violates a guarantee.
 
-    `rule` is what the guarantee says; `events` are those that contradict it, in causal order; `because` argues step by
-    step what must follow from them; `however` is what happened instead.
+    Attributes:
+        guarantee: The name of the guarantee.
+        group: The group in which it is violated.
+        rule: What the guarantee says.
+        events: The events that contradict the rule, in causal order.
+        because: The steps of the argument, which say what must follow from those events.
+        however: What happened instead.
     """
 
     guarantee: str
@@ -145,7 +150,11 @@ def _in_order(events: list[ServiceEvent]) -> list[ServiceEvent]:
 def contradicting(
     record: Record, violation: Violation, on_step: Progress = ignore_progress, *, events_max: float = inf
 ) -> list[int]:
-    """Returns the lines of a few events that break the guarantee faithfully, and of which none can be left out."""
+    """Returns the line numbers of a minimal set of events that show `violation`.
+
+    The events violate the guarantee by themselves, for a reason that also holds in the whole trace. Raises
+    SearchLimitReached if the search has to check more than `events_max` events in total.
+    """
     breaks = ViolationTest(record, violation.guarantee, violation.group, events_max=events_max)
     seed = [event.line for event in _seed(record, violation)]
     start = record.around(seed) if seed else []
@@ -154,11 +163,14 @@ def contradicting(
     return reduced(start, breaks, on_step)
 
 
-# ----------------------------------------------------------------------------- where an order or a chain is in question
+# ----------------------------------------------------------------------- starting points for cycles and causal chains
 
 
 def _seed(record: Record, violation: Violation) -> list[ServiceEvent]:
-    """Returns a shortest contradiction, for guarantees where the checker may name a longer one; else nothing."""
+    """Returns a short cycle or causal chain that shows `violation`, as a starting point for shrinking the trace.
+
+    The checker may have named a longer one. The result is empty for guarantees that are not about a cycle or a chain.
+    """
     match violation.guarantee:
         case "DeliveryIntegrity":
             return cycle_of_logs(record, record.cone(violation.lines))
@@ -179,7 +191,11 @@ def _multicasts(record: Record, events: Iterable[ServiceEvent]) -> list[Multicas
 
 
 def _overtaken(record: Record, violation: Violation) -> list[ServiceEvent]:
-    """Returns a shortest chain from a message that came too late to one that its receiver had delivered before."""
+    """Returns the fewest events that show a violation of causal order, or an empty list if none are found.
+
+    Suppose that p delivers b before its cause a. The result is a shortest causal chain from a to b, followed by p's two
+    deliveries.
+    """
     late = record.at_line[violation.line]
     if not isinstance(late, Delivered) or not record.multicasts.get(key_of(late)):
         return []
@@ -191,7 +207,11 @@ def _overtaken(record: Record, violation: Violation) -> list[ServiceEvent]:
 
 
 def _skipped(record: Record, violation: Violation) -> list[ServiceEvent]:
-    """Returns a shortest chain from a message that a process lacked to one that it had when it left a view."""
+    """Returns the fewest events that show a violation of ReliableCausal, or an empty list if none are found.
+
+    Suppose that p leaves a view having delivered b, but not its cause a. The result is a shortest causal chain from a
+    to b, then p's delivery of b, and the event by which p leaves the view.
+    """
     end = record.at_line[violation.line]
     had = [e for e in record.of_process[end.process][: record.place(end)] if isinstance(e, Delivered)]
     keys = {key_of(event) for event in had}

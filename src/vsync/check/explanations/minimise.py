@@ -1,17 +1,21 @@
 """Shrinks a violating trace, so that the rest violates the same guarantee for a reason that is true of the whole trace.
 
-First, keep only the causal past: events that did not happen before the violation cannot matter to it. Second, if that
-is enough, keep only the events that concern the processes and messages of the violation. Third, delta debugging
-(ddmin): leave out parts as long as the guarantee is still violated, until no event and no pair of events can be left
-out.
+Shrinking has three steps:
 
-The checker alone cannot decide what may be left out. Without a delivery, for instance, a message seems to be missing,
-and Virtual Synchrony seems violated although the trace keeps it. So a smaller trace must also be *faithful*:
+1. Keep only the causal past of the violation. Events that did not happen before the violation cannot matter to it.
+2. Keep only the events that concern the processes and messages of the violation, if they are enough to show it.
+3. Apply delta debugging (ddmin): leave out parts as long as the guarantee is still violated, until no event and no pair
+   of events can be left out.
 
-- with all events that concern the processes and messages of the violation put back, the guarantee is still violated;
-- deliveries, and multicasts if the guarantee needs them, happen in the same view as in the trace; and at each process,
-  a view follows the same view as there, or none;
-- if the guarantee needs multicasts, every delivered message keeps its multicast, if it had one.
+The checker alone cannot decide what may be left out. If a delivery is left out, for instance, a message seems to be
+lost, and Virtual Synchrony seems violated although it holds in the whole trace. So a smaller trace must also be
+*faithful*:
+
+- The guarantee is still violated when all events that concern the processes and messages of the violation are put back.
+- Each delivery happens in the same view as in the whole trace. So does each multicast, if the guarantee needs
+  multicasts.
+- At each process, a view follows the same view as in the whole trace, or no view.
+- If the guarantee needs multicasts, every delivered message keeps its multicast, if it had one.
 
 Spec: VSProperties. Paper: Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input, 2002 (ddmin).
 """
@@ -38,29 +42,35 @@ from vsync.traces.record import Record
 from vsync.traces.writer import TraceWriter, event_fields
 
 PAIRS_MAX: Final = 24
-"""The largest number of events for which pairs are tried as well."""
+"""Shrinking also tries to leave out pairs of events, but only if at most this many events remain."""
 
 AROUND_MAX: Final = 200
-"""If more events concern a violation, those that the checker names are tried first."""
+"""If more than this many events concern a violation, shrinking first tries only the events that the checker has
+named.
+"""
 
 Progress = Callable[[int, int], None]
 """Called with the number of events left and the number of checks so far."""
 
 
 def ignore_progress(left: int, asked: int) -> None:
-    """Reports no progress."""
+    """Does nothing. This is the default callback for reporting the progress of shrinking."""
 
 
 class SearchLimitReached(Exception):
-    """The search has looked at as many events as it may."""
+    """Raised when the search for an explanation has checked more events than its limit allows."""
 
 
 class ViolationTest:
-    """Decides whether some events of a trace break one of its guarantees, faithfully.
+    """The test for shrinking: decides whether a subset of a trace's events still shows the violation of `guarantee`.
 
-    With `alone`, the events must also make sense as a trace of their own: they include the kinds of events that the
-    guarantee needs, so that it is checked, and they break no guarantee that the whole trace keeps. When all calls
-    together have looked at `events_max` events, they raise SearchLimitReached.
+    The subset must violate the guarantee for a reason that also holds in the whole trace, and not merely because events
+    were left out.
+
+    With `alone`, the subset must also be valid as a trace of its own. It must then have the kinds of events that the
+    guarantee needs, and must break no guarantee that holds in the whole trace.
+
+    A call raises SearchLimitReached once all calls together have looked at more than `events_max` events.
     """
 
     def __init__(
@@ -81,7 +91,9 @@ class ViolationTest:
         self._broken = {name for _, name in self._check(record.events).first_events} if alone else None
 
     def __call__(self, lines: Collection[int]) -> bool:
-        """Says whether the events on these lines break the guarantee, faithfully."""
+        """Returns whether the events on `lines` violate the guarantee, for a reason that also holds in the whole
+        trace.
+        """
         events = self._only(lines)
         return (
             self._in_their_views(events)
@@ -97,11 +109,15 @@ class ViolationTest:
         return self._record.only(lines)
 
     def _broken_in_context(self, events: Sequence[ServiceEvent]) -> bool:
-        """Says whether these events break the guarantee, and still do so with all related events put back.
+        """Returns whether `events` violate the guarantee, and still do when all related events of the trace are put
+        back.
 
-        With these, the guarantee might be broken for another reason, which the given events do not show. So the
-        violation must consist of given events; only that it ends with a process that moves to another view may be
-        shown by another install than the first.
+        Events are related if they concern the processes and messages of the violation. With those events, the guarantee
+        might be violated for another reason. So the violation that is then found must still consist of the given
+        events.
+
+        There is one exception. If the violation ends with an install, it may end with another install by the same
+        process.
         """
         found = violation_by(events, self._guarantee, self._group)
         if found is None:
@@ -130,7 +146,10 @@ class ViolationTest:
         return (self._group, self._guarantee) in found and all(name in broken for _, name in check_result.first_events)
 
     def _in_their_views(self, events: Sequence[ServiceEvent]) -> bool:
-        """Says whether leaving out the other events has moved none of these into another view."""
+        """Returns whether each of `events` still happens in the same view as in the whole trace.
+
+        Leaving out an install could otherwise move an event into an earlier view.
+        """
         changes: dict[str, ServiceEvent] = {}  # by process: its last install or leave among these events
         for event in events:
             change = changes.get(event.process)
@@ -153,7 +172,11 @@ class ViolationTest:
         return isinstance(event, Delivered | ToldSafe) and self._deliveries_in_view
 
     def _multicast_if_they_were(self, events: Sequence[ServiceEvent]) -> bool:
-        """Says whether each delivery has kept its multicast. Without that, the message would look invented."""
+        """Returns whether `events` include the multicast of every message that they deliver.
+
+        Without its multicast, a message would look invented. Messages that have no multicast in the whole trace are
+        exempt. The result is always true if the guarantee does not need multicasts.
+        """
         if not self._with_multicasts:
             return True
         multicast = {key_of(event) for event in events if isinstance(event, Multicasted)}
@@ -167,9 +190,10 @@ class ViolationTest:
 
 
 def violation_by(events: Iterable[ServiceEvent], guarantee: str, group: str) -> Violation | None:
-    """Returns how these events break a guarantee, as the Python checker finds it; None if they do not.
+    """Checks `events` against one guarantee, and returns its first violation in `group`, or None.
 
-    The kinds of events that the guarantee needs may be missing here; a verdict on a whole trace requires them.
+    Unlike the check of a whole trace, this does not require that all kinds of events which the guarantee needs are
+    present.
     """
     events = list(events)
     checker = checker_for(events, (guarantee,))
@@ -180,9 +204,11 @@ def violation_by(events: Iterable[ServiceEvent], guarantee: str, group: str) -> 
 def reduced(
     lines: Iterable[int], breaks: Callable[[Collection[int]], bool], on_step: Progress = ignore_progress
 ) -> list[int]:
-    """Returns a part of `lines` for which `breaks` holds, and from which no line and no pair can be left out.
+    """Shrinks `lines` by delta debugging, and returns a subset for which the test `breaks` is still true.
 
-    `breaks` must hold for `lines` themselves. The same arguments give the same result.
+    No single line can be left out of the result. If it has at most `PAIRS_MAX` lines, no pair can be left out either.
+
+    `breaks` must be true for `lines` themselves. The same arguments give the same result.
     """
     left, asked, parts = sorted(lines), 0, 2
     while len(left) >= 2:
@@ -216,10 +242,14 @@ def _without_pairs(
 
 
 def smallest_start(record: Record, violation: Violation, breaks: ViolationTest) -> list[int]:
-    """Returns a small set of lines that break the guarantee, to start from.
+    """Returns the lines from which shrinking starts: a small set of events that already shows `violation`.
 
-    It tries, in this order: the events that concern the processes and messages of the violation; the same with a view
-    that makes the group known; the causal cone; and the whole trace, which is needed if its events form a cycle.
+    These candidates are tried in order:
+
+    1. The events that concern the processes and messages of the violation.
+    2. The same events, and one install of the group, which tells the checker that the name is a group.
+    3. All events that may have caused the violation.
+    4. The whole trace, which is needed if its events form a cycle.
     """
     around = record.around(violation.lines)
     if len(around) > AROUND_MAX and breaks(violation.lines):
@@ -236,12 +266,14 @@ def minimised(
 ) -> list[int]:
     """Returns the lines of a small part of the trace that the checker rejects for the same reason.
 
-    The part breaks the same guarantee in the same group, breaks no guarantee that the trace keeps, and makes sense in a
-    file of its own. `explained` are the lines of the explanation. The search starts with the events that concern their
-    processes and messages, and with one event of each kind that the guarantee needs.
+    The part violates the same guarantee in the same group, and violates no guarantee that holds in the whole trace. It
+    is valid as a file of its own.
 
-    A conflict at the end of the logs keeps all installs, leaves and crashes, because they decide who survives; and
-    a delivery, without which most guarantees are not checked.
+    `explained` are the lines of the explanation. The search starts with the events that concern their processes and
+    messages, and with one event of each kind that the guarantee needs.
+
+    If the violation is a conflict at the end of the logs, all installs, leaves and crashes are kept, because they
+    decide who survives. At least one delivery is kept, too, because most guarantees are not checked without one.
     """
     if violation.unless:
         deliveries = (e for e in record.events if isinstance(e, Delivered) and e.group in (violation.group, ""))
@@ -263,12 +295,14 @@ def minimised(
 def write_minimised(
     path: Path | str, header: Header, record: Record, lines: Iterable[int], guarantee: str, *, private: bool = False
 ) -> int:
-    """Writes the events on these lines as a trace, each with its original line number; returns how many there are.
+    """Writes the events on `lines` to a new trace file, and returns the number of events.
 
-    The events of a message that a gap affects are marked, because in a part of the trace the gap itself would hide
-    other messages than in the whole. For the same reason, views without numbers get those that were inferred, and an
-    event after a gap says so, as does a delivery whose missing multicast no loss explains.
-    The same trace and lines give the same bytes.
+    Each event keeps its original line number in the field "line". The same trace and lines give the same bytes.
+
+    The gaps of the original logs are not written, because they would hide other messages in the smaller trace. Extra
+    fields record their effects instead: which messages they affect, which events follow them, and which missing
+    multicasts they cannot explain. Similarly, views without numbers get the numbers that were inferred from the whole
+    trace.
     """
     configuration = {**header.configuration, MINIMISED: guarantee}
     count = 0

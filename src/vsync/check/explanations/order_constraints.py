@@ -34,7 +34,10 @@ from vsync.traces.record import Record
 
 @attrs.frozen(kw_only=True)
 class Before:
-    """A constraint: `later` comes after at least one of `earlier`. `events` are the reason for it."""
+    """A constraint on an order: `later` must come after at least one of the items in `earlier`.
+
+    The items are events or messages. `events` are the events of the trace that impose the constraint.
+    """
 
     earlier: tuple[Hashable, ...]
     later: Hashable
@@ -42,12 +45,13 @@ class Before:
 
 
 def contradiction(reasons: Sequence[Before]) -> list[Before]:
-    """Returns a smallest set of constraints that no order satisfies, or an empty list if z3 finds none.
+    """Returns a minimal subset of the constraints `reasons` that no order can satisfy, or an empty list if z3 finds
+    none.
 
-    z3 gets only the constraints within cycles; the others can always be satisfied. Its unsat core is given to z3 again
-    as long as it shrinks. Only then does z3 minimise it, which is slow.
+    z3 gets only the constraints within cycles, since the others can always be satisfied. Its unsat core is given to z3
+    again as long as the core shrinks. Only then does z3 minimise the core, which is slow.
 
-    If z3 gives up, out of memory for instance, the result is the last unsat core that it found.
+    If z3 gives up, for instance because it runs out of memory, the result is the last unsat core that it found.
     """
     given = _in_cycles(reasons)
     core = _core(given, minimal=False)
@@ -92,7 +96,10 @@ def _core(reasons: Sequence[Before], *, minimal: bool) -> list[Before]:
 
 
 def _in_cycles(reasons: Sequence[Before]) -> list[Before]:
-    """Returns the constraints, each once, whose variables are all in the same strongly connected component."""
+    """Returns those constraints that may be part of a cycle, without duplicates.
+
+    A constraint may be part of a cycle if all its variables are in the same strongly connected component.
+    """
     after: defaultdict[Hashable, dict[Hashable, None]] = defaultdict(dict)
     for reason in reasons:
         for each in reason.earlier:
@@ -143,7 +150,10 @@ def _cycles(after: Mapping[Hashable, Iterable[Hashable]]) -> dict[Hashable, int]
 
 
 def merging(events: Iterable[ServiceEvent]) -> list[Before]:
-    """Returns the constraints for merging logs: the order of each process, and multicasts before deliveries."""
+    """Returns the constraints that any interleaving of the processes' `events` must satisfy.
+
+    Each process's events keep their order, and each message is multicast before it is delivered.
+    """
     reasons: list[Before] = []
     last: dict[str, ServiceEvent] = {}
     multicasts: defaultdict[MessageKey, list[Multicasted]] = defaultdict(list)
@@ -174,7 +184,10 @@ def delivering(sequences: Iterable[Sequence[Delivered]]) -> list[Before]:
 
 
 def uniform_deliveries(events: Sequence[ServiceEvent]) -> list[list[Delivered]]:
-    """Returns the deliveries of uniform ABCASTs by each process. `events` are in the checkers' order."""
+    """Returns one list for each process, with its deliveries of uniform ABCASTs.
+
+    In `events`, each multicast must come before its deliveries.
+    """
     return [[event for event, primitive in seen if primitive == UNIFORM] for seen in _with_primitives(events).values()]
 
 
@@ -194,13 +207,19 @@ def _with_primitives(events: Sequence[ServiceEvent]) -> dict[str, list[tuple[Del
 
 
 def cycle_of_logs(record: Record, lines: Iterable[int]) -> list[ServiceEvent]:
-    """Returns a few of the events on `lines` that cannot be merged, because they form a cycle."""
+    """Returns a few of the events on `lines` that show that the logs cannot be interleaved.
+
+    For example, p delivers b before it multicasts a, while q delivers a before it multicasts b. The result is empty if
+    no such cycle is found.
+    """
     core = contradiction(merging(record.only(set(lines))))
     return _events(core)
 
 
 def cycle_of_deliveries(events: Sequence[ServiceEvent]) -> list[ServiceEvent]:
-    """Returns a short cycle of deliveries of uniform ABCASTs. `events` are in the checkers' order.
+    """Returns a short cycle of deliveries of uniform ABCASTs, or an empty list if none is found.
+
+    In `events`, each multicast must come before its deliveries.
 
     The first cycle may contain many successive deliveries of one process. So the search is repeated with only those
     messages at which the cycle changes from one process to another.
@@ -230,10 +249,10 @@ def _events(core: Iterable[Before]) -> list[ServiceEvent]:
 
 
 class _Link(NamedTuple):
-    """How a multicast follows from the one before it in a chain."""
+    """A link from a multicast back to the previous multicast in a causal chain."""
 
-    seen: Multicasted | Delivered  # the event by which its sender had that message
-    cause: Multicasted  # the multicast of that message
+    seen: Multicasted | Delivered  # the event by which the later sender got the previous message
+    cause: Multicasted  # the multicast of the previous message
 
 
 def shortest_chain(record: Record, cause: Multicasted, effects: Iterable[Multicasted]) -> list[Multicasted | Delivered]:
@@ -244,7 +263,7 @@ def shortest_chain(record: Record, cause: Multicasted, effects: Iterable[Multica
     """
     wanted = {effect.line for effect in effects}
     came_by: dict[int, _Link] = {}  # by the line of each multicast that the breadth-first search has reached
-    earliest: dict[str, int] = {}  # by process: the place in its log from which on all its multicasts are reached
+    earliest: dict[str, int] = {}  # by process: the position in its log from which all its multicasts are reached
     level = [cause]
     while level:
         following: list[Multicasted] = []
@@ -265,7 +284,11 @@ def _sent_after(
     came_by: dict[int, _Link],
     earliest: dict[str, int],
 ) -> list[Multicasted]:
-    """Returns the multicasts of a process after `seen` that the search has not reached before."""
+    """Extends the search for a causal chain to the multicasts that a process makes after its event `seen`.
+
+    `seen` is the delivery of `multicast`, or that multicast itself. Returns the multicasts that the search had not yet
+    reached, and records them in `came_by` and `earliest`.
+    """
     place = record.place(seen)
     own = record.of_process[seen.process]
     sent: list[Multicasted] = []

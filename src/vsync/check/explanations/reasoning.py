@@ -1,9 +1,11 @@
-"""The reasoning of explanations: why certain events contradict a guarantee, with one function for each guarantee.
+"""Writes the argument for why certain events contradict a guarantee, with one function for each guarantee.
 
 An argument says what must follow from the events ("..., so 3.1.1 must deliver it, too"), and then what happened
-instead. It is derived from the events of the explanation, which need not be those that the checker named. If they do
-not have the expected shape, as in a trace with many errors, the checker's own sentence is used. A guarantee needs
-no function here: without one, its argument is the last event and the checker's sentence.
+instead. It is derived from the events of the explanation, which need not be those that the checker named. If the events
+do not have the expected shape, as in a trace with many errors, the checker's own sentence is used.
+
+A guarantee need not have a function here. Without one, its argument consists of the last event and the checker's
+sentence.
 
 Spec: VSProperties.
 """
@@ -29,11 +31,17 @@ from vsync.traces.format import (
 from vsync.traces.groups import key_of
 
 Argument = tuple[list[str], str]
-"""What must follow, step by step, and what happened instead."""
+"""An argument: a list of sentences about what must follow from the events, and one sentence about what happened
+instead.
+"""
 
 
 def argument(evidence: Evidence) -> Argument:
-    """Returns why the evidence contradicts its guarantee."""
+    """Returns the argument for why the events in `evidence` violate their guarantee.
+
+    The result is a list of sentences about what must follow from the events, and a sentence about what happened
+    instead.
+    """
     try:
         return _ARGUMENTS.get(evidence.violation.guarantee, _by_default)(evidence)
     except LookupError:
@@ -41,7 +49,10 @@ def argument(evidence: Evidence) -> Argument:
 
 
 def _by_default(evidence: Evidence) -> Argument:
-    """Checks the events of the explanation again, so that the checker's sentence mentions no others."""
+    """Returns the argument for a guarantee that has no function of its own: the last event, and the checker's sentence.
+
+    The events of the explanation are checked again, so that the checker's sentence mentions no other events.
+    """
     original = evidence.violation
     events = evidence.record.only([event.line for event in evidence.events])
     violation = violation_by(events, original.guarantee, original.group) or original
@@ -103,7 +114,9 @@ def _primary_component(evidence: Evidence) -> Argument:
 
 
 def _successive(evidence: Evidence) -> Move | None:
-    """Returns the installs of two successive views that have a member in common, if there are such."""
+    """Returns the installs of two views with consecutive numbers that share a member, or None if the evidence has
+    none.
+    """
     for one, two in permutations(evidence.of(Installed), 2):
         if two.view.id == one.view.id + 1 and not set(one.view.members).isdisjoint(two.view.members):
             return Move(one, two)
@@ -111,7 +124,10 @@ def _successive(evidence: Evidence) -> Move | None:
 
 
 def _no_survivor(evidence: Evidence, source: Installed, target: Installed, ends: Sequence[ServiceEvent]) -> Argument:
-    """Returns the argument that no member of both views goes from the first to the second."""
+    """Returns the argument that no member goes from the view of `source` to the view of `target`, although one must.
+
+    `ends` are the crashes and leaves that keep the members from doing so.
+    """
     both = [name for name in source.view.members if name in target.view.members]
     rejoined = [i for i in evidence.of(Installed) if i.view.id == target.view.id and i.process in both]
     done = [f"{e.process} {'crashes' if isinstance(e, Crashed) else 'leaves'} {at(e)}" for e in ends]
@@ -321,7 +337,10 @@ def _uniform_agreement(evidence: Evidence) -> Argument:
 
 
 def _view_exit(evidence: Evidence) -> Installed | Left:
-    """Returns the install or leave by which the first process that leaves a view does so."""
+    """Returns the install or leave by which a process in the evidence leaves its first view.
+
+    If several processes do so, the one that appears first in the evidence is chosen. Raises LookupError if none does.
+    """
     changes = [
         [e for e in evidence.events if isinstance(e, Installed | Left) and e.process == p] for p in evidence.processes
     ]
@@ -354,7 +373,10 @@ def _safe_indication(evidence: Evidence) -> Argument:
 
 
 def _goes_without(end: ServiceEvent, message: str) -> str:
-    """Returns how a process left a view without having delivered a message."""
+    """Returns a phrase such as "crashes (line 9) without having delivered m".
+
+    `end` is the install, leave or crash by which the process leaves its view.
+    """
     match end:
         case Installed():
             how = f"moves to view {end.view.id}"
@@ -393,13 +415,16 @@ def _fifo(evidence: Evidence) -> Argument:
 
 
 def _deliveries_of_receiver(evidence: Evidence) -> tuple[Delivered, Delivered]:
-    """Returns a message that a process delivers too late, and one that it delivers before."""
+    """Returns the two deliveries that one process makes in the wrong order: first the late one, then the early one."""
     pairs = [(late, early) for p in evidence.processes for early, late in pairwise(evidence.of(Delivered, p))]
     return first(sorted(pairs, key=lambda pair: -pair[0].line))
 
 
 def _delivers_before(one: Delivered, two: Delivered) -> str:
-    """Returns that a process delivers a message before another; with their groups, if both have the same name."""
+    """Returns a phrase such as "p delivers a (line 3) before b (line 5)".
+
+    If both messages have the same name, their groups are added.
+    """
     is_ambiguous = one.message == two.message
     names = [f"{d.message} of group {recorded_group(d)}" if is_ambiguous else d.message for d in (one, two)]
     return f"{one.process} delivers {names[0]} {at(one)} before {names[1]} {at(two)}"
@@ -414,7 +439,10 @@ def _causal(evidence: Evidence) -> Argument:
 
 
 def _chain(evidence: Evidence, cause: Multicasted) -> list[str]:
-    """Returns, for each message of the chain from a cause, why it may have caused the next one."""
+    """Returns one sentence for each link in the causal chain that starts at the multicast `cause`.
+
+    Each sentence says why one message may have caused the next.
+    """
     steps = []
     for _ in evidence.events:
         follower, seen = _next_of_chain(evidence, cause)
@@ -430,7 +458,10 @@ def _chain(evidence: Evidence, cause: Multicasted) -> list[str]:
 
 
 def _next_of_chain(evidence: Evidence, cause: Multicasted) -> tuple[Multicasted | None, Delivered | None]:
-    """Returns a multicast that directly follows from this one, and the delivery that connects them, if any."""
+    """Returns the next multicast in the causal chain after `cause`, and the delivery that links the two.
+
+    The delivery is None if both multicasts have the same sender. Both results are None at the end of the chain.
+    """
     for multicast in evidence.of(Multicasted):
         before = evidence.events[: evidence.events.index(multicast)]
         if multicast is cause:
@@ -462,7 +493,9 @@ def _reliable_causal(evidence: Evidence) -> Argument:
 
 
 def _done_without(evidence: Evidence, cause: Multicasted, effect: Multicasted) -> str:
-    """Returns that a process has delivered an effect, and has left the view without its cause."""
+    """Returns a phrase that says that a process delivers `effect`, and leaves the view without having delivered
+    `cause`.
+    """
     delivery = [e for e in evidence.of(Delivered) if key_of(e) == key_of(effect)][-1]
     ends = [e for e in evidence.events if isinstance(e, Installed | Left | Crashed) and e.process == delivery.process]
     return f"{delivery.process} delivers {effect.message} {at(delivery)} and {_goes_without(ends[-1], cause.message)}"
@@ -486,7 +519,11 @@ def _abcast_order(evidence: Evidence) -> Argument:
 
 
 def _one_order(evidence: Evidence) -> Argument:
-    """Returns the argument for a cycle of deliveries, in which each process has two. It ends with the last pair."""
+    """Returns the argument for deliveries that fit no single order, because they form a cycle.
+
+    Each process contributes two deliveries to the cycle. The pair that comes last in the file is presented as the
+    contradiction.
+    """
     pairs = [pair for p in evidence.processes for pair in pairwise(evidence.of(Delivered, p))]
     pairs.sort(key=lambda pair: pair[1].line)
     cycle = pairs[-1:]

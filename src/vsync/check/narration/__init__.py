@@ -1,17 +1,18 @@
-"""The narrator: puts the events and packets of a run into words.
+"""Turns the events and packets of a run into English sentences.
 
-Replays, scenarios, lessons, counterexamples and the reports of searches all tell runs. They take their sentences from
-here, so that an event reads the same wherever a user meets it::
+Replays, scenarios, lessons, counterexamples and the reports of searches all describe runs. They take their sentences
+from here, so that an event reads the same wherever a user meets it::
 
     >>> names = Names({"1.1.1": "alpha", "g1.1.1": "chat"})
     >>> str(sentence_of({"event": "leave", "process": "1.1.1", "group": "g1.1.1"}, names))
     'alpha leaves group chat'
 
-- `steps` has the list of steps that a run becomes, which terminals print and pages draw.
-- `names` says what the processes, groups and messages of a run are called.
-- `events` has the sentence for each service event, and merges those that several processes see.
-- `packets` says which kind of packet travels between two sites, and what it carries.
-- `script_words` has the older wordings, which stay in JSON.
+- `steps` has the classes for a run as a list of numbered steps, which terminals print and web pages draw.
+- `names` maps the identifiers of processes, groups and messages to readable names.
+- `events` has the sentence for each service event (an event that an application sees, such as a delivery). It also
+  merges the sentences that several processes have in common.
+- `packets` has a short label for each packet between two sites.
+- `script_words` has the older wordings, which JSON output keeps because scripts rely on them.
 """
 
 from vsync.check.narration.events import Sentence, merged, sentence_of, view_text

@@ -21,7 +21,7 @@ Event = Mapping[str, Any]
 SITES: Final = "sites"
 """The group in which the simulator records the views of the sites."""
 CALLED: Final = {CBCAST: "", ABCAST: "the ABCAST ", UNIFORM: "the uniform ABCAST ", GBCAST: "the GBCAST "}
-"""What stands before the name of a message. A CBCAST is the ordinary multicast, and needs nothing."""
+"""By primitive: the words before the name of a message. A CBCAST is the ordinary multicast, and needs none."""
 
 _PLURALS: Final = {"is": "are", "has": "have", "crashes": "crash"}
 
@@ -51,10 +51,10 @@ def sentence_of(
     """Return the sentence for an event.
 
     Args:
-        event: The event. A line of kind "crash" with the field ``is_orderly`` tells of a process that merely stops.
+        event: The event. A line of kind "crash" with the field ``is_orderly`` describes an orderly stop.
         names: What the processes, groups and messages are called.
         members: Whether to list the members of an installed view.
-        within: The identifier of a group that goes without saying.
+        within: The identifier of a group whose name the sentence leaves out.
     """
     if names is None and isinstance(event, Delivered):  # most events of a long run are, and nothing has to be looked up
         return Sentence((event.process,), "delivers", event.message)
@@ -65,7 +65,7 @@ def sentence_of(
 
 
 def merged(sentences: Iterable[Sentence]) -> list[Sentence]:
-    """Return fewer sentences that say the same: "a and b deliver m1, m2" in place of four.
+    """Return ``sentences`` with similar ones combined, so that "a and b deliver m1, m2" replaces four sentences.
 
     The events of each process stay in their order. So if a delivers m1 before m2, and b does the opposite, the result
     still shows that.
@@ -89,7 +89,9 @@ def merged(sentences: Iterable[Sentence]) -> list[Sentence]:
 
 
 def view_text(view: object, names: Names, *, members: bool = True) -> str:
-    """Return a view as "view 2 (a, b)". A log need not number its views; such a one is "a view (a, b)"."""
+    """Return a description of a view, such as "view 2 (a, b)". A view without a number is described as "a view (a,
+    b)".
+    """
     if isinstance(view, View):
         view = {"id": view.id, "members": view.members}
     if not isinstance(view, Mapping):
@@ -133,7 +135,10 @@ def _predicate(event: Event, names: Names, members: bool, within: str) -> tuple[
 
 
 def _mark_predicate(mark: Event, names: Names, group: str) -> tuple[str, str]:
-    """Return the words for a mark. Those that vsync itself writes have a sentence; others are quoted."""
+    """Return the verb and the rest of the sentence for a "mark" event, which is a free-form annotation in a trace.
+
+    The labels that vsync itself writes have their own wording. Any other label is quoted.
+    """
     match mark:
         case {"label": {"does": str(does)}}:
             verb, _, rest = does.partition(" ")
@@ -172,7 +177,11 @@ def _group_text(group: object, names: Names, within: str) -> str:
 
 
 def _subjects_to_join(earlier: list[tuple[Sentence, list[str]]], sentence: Sentence) -> list[str] | None:
-    """Return the subjects of an earlier sentence that says the same of other processes, if it can take this one in."""
+    """Find an earlier sentence with which ``sentence`` can be combined, and return its list of subjects.
+
+    The earlier sentence must say the same about other processes. Return None if there is no such sentence, or if
+    combining the two would reorder the events of a process.
+    """
     for other, subjects in reversed(earlier):
         for name in sentence.subjects:
             if name in subjects:

@@ -1,4 +1,4 @@
-"""What the processes, groups and messages of a run are called when it is told."""
+"""Maps the identifiers of a run's processes, groups and messages to the names that users see."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ _OF_A_NODE: Final = re.compile(r"(\d+)\.\d+(?:\.(\d+))?")
 
 @attrs.define
 class Names:
-    """The names of a run's processes, groups and messages. Whatever has no name is called by its identifier.
+    """The display names of a run's processes, groups and messages. Anything without a name is shown by its identifier.
 
     Attributes:
         known: The names by identifier, such as ``{"2.1.1": "beta", "g1.1.1": "chat", "2.1.1:1": "m1"}``.
-        by_node: Whether this is the run of an application, whose author knows only nodes. Then node 2, its site and
-            its first process are all n2, also after a restart. Its third process is n2/3.
+        by_node: Whether to name everything after its node, because the author of an application knows only nodes. Then
+            node 2, its site and its first process are all n2, also after a restart. Its third process is n2/3.
     """
 
     known: dict[str, str] = attrs.field(factory=dict)
@@ -35,16 +35,23 @@ class Names:
         return self.known.get(text, text)
 
     def of_all(self, identifiers: Iterable[object]) -> list[str]:
-        """Return the names of several, in the same order."""
+        """Return the display name of each of the ``identifiers``, in the same order."""
         return [self.of(identifier) for identifier in identifiers]
 
     def of_group(self, identifier: object) -> str:
-        """Return a group as a sentence has it: "group chat". The simulator's "group 2" says that already."""
+        """Return the name of a group for use in a sentence, such as "group chat".
+
+        The word "group" is not repeated if the name already begins with it, as the simulator's "group 2" does.
+        """
         name = self.of(identifier)
         return name if name.startswith("group ") else f"group {name}"
 
     def add_group(self, identifier: str, name: str) -> None:
-        """Name a group. One that is created again has the old name, but other views. So it is called "chat (2)"."""
+        """Register ``name`` as the display name of the group ``identifier``.
+
+        A group that is created again under an old name is a different group, with other views. So it gets a number, as
+        in "chat (2)".
+        """
         if identifier not in self.known:
             self._namesakes[name] += 1
             self.known[identifier] = name if self._namesakes[name] == 1 else f"{name} ({self._namesakes[name]})"
@@ -55,7 +62,7 @@ class Names:
 
 
 def node_name(number: object) -> str:
-    """Return what a node is called, and the process of its application."""
+    """Return the display name of a node, such as "n2". The process of the node's application has the same name."""
     return f"n{number}"
 
 

@@ -1,7 +1,8 @@
-"""The words for a packet between two sites: which kind it is, and what it says.
+"""Short labels for the packets between two sites, which say what kind a packet is and what it carries.
 
-People read `label_for`, with the names of the manual. JSON has those of the classes (`script_words`).
-The body of a multicast is never part of the words, unless the caller has made it the message's name.
+`label_for` is for people, and uses the manual's names for packets. JSON output uses the names of the classes instead
+(`script_words`). A label never contains the body of a multicast, unless the caller has made that body the message's
+name.
 """
 
 from __future__ import annotations
@@ -23,9 +24,10 @@ _TAUGHT: Final[dict[type, str]] = {
 
 
 def label_for(packet: object, name_of: Callable[[str], str], texts: dict[str, str], view: str = "site view") -> str:
-    """Return the few words on a packet in a picture, which are also those of its sentence.
+    """Return a short label for a packet, such as "Ready for site view 2", for use in diagrams and sentences.
 
-    ``texts`` names the multicasts in each message between sites, by its identifier. ``view`` is what a flush is for.
+    ``name_of`` returns the display name of a site. ``texts`` describes the multicasts in each message between sites, by
+    the message's identifier. ``view`` is the term for the view that a flush leads to.
     """
     carried = [text for m in messages_in(packet) if (text := texts.get(str(m.id)))] if is_packet(packet) else []
     match packet:

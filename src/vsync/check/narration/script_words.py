@@ -1,6 +1,6 @@
-"""The words that only scripts read: those in the JSON of a replay, and those by which `--until` finds an event.
+"""The descriptions of events that scripts rely on: those in the JSON of a replay, and those that `--until` searches.
 
-Scripts rely on them, so they stay as they are when the sentences for people change.
+These wordings stay as they are when the sentences for people change.
 """
 
 from __future__ import annotations
@@ -16,7 +16,10 @@ from vsync.types import MessageId, SiteView
 
 
 def event_words(line: Mapping[str, Any]) -> str:
-    """Return an event of a recording with addresses."""
+    """Return the description of a recorded event for JSON output, such as "2.1.1 delivers 1.1.1:3".
+
+    Processes and messages are given by their addresses, and not by their display names.
+    """
     match line:
         case {"event": "install", "process": process, "view": view, "group": group}:
             return f"{process} installs view {view['id']} [{', '.join(view['members'])}] of {group}"
@@ -30,7 +33,11 @@ def event_words(line: Mapping[str, Any]) -> str:
 
 
 def input_words(site: object, method: str, keywords: Mapping[str, Any], groups: Names) -> str:
-    """Return the recorded call of one of a site's methods; nothing if that has no words of its own."""
+    """Return a sentence that describes one recorded input to a site, such as "Process 2.1.1 asks to join group chat".
+
+    The input is a call of the site's method ``method`` with the arguments ``keywords``. The result is "" for a method
+    that has no description.
+    """
     match method, keywords:
         case "multicast", {"process": process}:
             return f"Process {process} hands a multicast to its site"
@@ -156,5 +163,5 @@ def _site_view(view: SiteView, names: Names) -> str:
 
 
 def _some_of(texts: Sequence[str]) -> str:
-    """Return a short list whole, and of a long one its first item."""
+    """Return up to three ``texts`` as a phrase such as "a, b and c". Shorten a longer list, as in "a and 4 more"."""
     return f"{texts[0]} and {len(texts) - 1} more" if len(texts) > 3 else listed(texts)

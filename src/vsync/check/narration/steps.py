@@ -1,4 +1,4 @@
-"""The steps of a run. A terminal prints this list, and a page draws it, with the same numbers and sentences."""
+"""Represents a run as a list of numbered steps. Terminals and web pages show the same numbers and sentences."""
 
 from __future__ import annotations
 
@@ -10,16 +10,19 @@ from attrs import evolve, field, frozen
 
 @frozen
 class Told:
-    """One sentence of a step.
+    """One sentence in the description of a step of a run.
 
     Attributes:
         text: The sentence, without a full stop.
-        process: The process that sees this, if it is an event. Only events are searched, and listed in JSON.
-        wordings: The event as scripts know it, mostly with addresses. JSON has the first, and a search finds all.
+        process: The process at which the event happens, or "" if the sentence is not about an event. Only events are
+            searched, and listed in JSON.
+        wordings: The descriptions of the event for scripts, mostly with addresses. JSON has the first, and a search
+            matches any of them.
         line: The number of the event's line in the trace, if that is to be shown.
-        is_crash: Whether a process or a site fails here. One that merely ends does not.
-        is_hidden: Whether it is internal, and the user has not asked for that.
-        drawn: What a page without a trace draws for it, as lines of a trace. The ``label`` of a message is its name.
+        is_crash: Whether a process or a site fails here. An orderly stop does not count.
+        is_hidden: Whether the sentence is about internals that the user has not asked to see.
+        drawn: The trace lines that a web page draws for this sentence if it has no trace. The ``label`` of a message is
+            its name.
     """
 
     text: str
@@ -33,19 +36,19 @@ class Told:
 
 @frozen(kw_only=True)
 class ToldStep:
-    """One input to a site or to an application, and its consequences.
+    """The description of one step of a run: an input to a site or to an application, and its consequences.
 
     Attributes:
-        number: Its place among the steps that are shown, from 1. The setup of a scenario is step 0.
+        number: The position of the step among the steps that are shown, from 1. The setup of a scenario is step 0.
         sentences: What happens, in order.
-        words: The input as JSON has it.
-        at_ms: Its time since the run began, if the run has times. ``time`` is how that is written.
-        line: The first of its lines in the trace.
+        words: The description of the input for JSON output.
+        at_ms: The time since the run began, if the run has times. ``time`` is the text that shows this time.
+        line: The first line of the step in the trace.
         place: Where to look for more: a line of the trace or of the program, or the time of day.
         details: Further lines for a terminal, such as the actions of the protocols.
         introduction: Lines that say which run this is, if this is its first step.
-        is_hidden: Whether stepping skips it.
-        source: What it was made from.
+        is_hidden: Whether the step is skipped when the user steps through the run.
+        source: The object from which this description was made.
     """
 
     number: int | None = None
@@ -62,7 +65,7 @@ class ToldStep:
 
     @property
     def events(self) -> list[Told]:
-        """The sentences about what processes see, hidden or not."""
+        """The sentences that describe an event at a process, including hidden sentences."""
         return [each for each in self.sentences if each.process]
 
     @property
@@ -76,7 +79,11 @@ class ToldStep:
         return " ".join(f"{each.text}." for each in self.shown)
 
     def rows(self) -> Iterator[tuple[str, Told, str]]:
-        """Yield the sentences as they are printed. The first has the number and the time before it, and the place."""
+        """Yield each visible sentence for printing, as a tuple of its left margin, the sentence and a suffix.
+
+        The first margin has the number and the time of the step, and later margins are blank. The suffix refers to a
+        line or another source, as in "(line 7)", or is empty.
+        """
         margin = f"{'' if self.number is None else self.number:4}  {self.time}{'  ' * bool(self.time)}"
         place = self.place
         for told in self.shown:
@@ -85,7 +92,7 @@ class ToldStep:
             margin, place = " " * len(margin), ""
 
     def events_as_json(self) -> list[str]:
-        """Return the events that are shown."""
+        """Return the descriptions of the step's visible events, in the wording for JSON output."""
         return [each.wordings[0] for each in self.shown if each.process]
 
     def revealed(self) -> ToldStep:
@@ -94,5 +101,5 @@ class ToldStep:
 
 
 def seconds_text(milliseconds: int | None) -> str:
-    """Return a time of a run as it is shown, and as `--until` takes it."""
+    """Return a time as a text such as "1.250 s", which `--until` also accepts. Return "" for None."""
     return "" if milliseconds is None else f"{milliseconds / 1000:.3f} s"

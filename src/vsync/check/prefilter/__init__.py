@@ -14,11 +14,15 @@ Begin with `find_suspects` below, which runs the scans and collects their findin
 - `view_delivery` finds, view by view, the messages that a process lacks or has delivered in the wrong view.
 
 Last come the conflicts at the end of the logs (`vsync.check.survivors`). Separately, `membership` recognizes views that
-are plainly in order; if there are no suspects either, the checker need not run at all.
+are obviously correct; if there are no suspects either, the checker need not run at all.
 
 Missing nothing includes the messages that only connect the evidence. Suppose that p multicasts a; q delivers it and
 multicasts b; r delivers b and multicasts c; and s delivers c before a. Given only a and c, the checker would see no
 reason why s had to deliver a first. So the whole chain is suspected, b included.
+
+A message is an integer here, usually called `m`. A *span* is the part of one process's log that lies in one view. A
+*case* is a situation in which a guarantee could have been violated. The scans count the cases, because a guarantee
+without any is reported as not checked.
 
 The prefilter knows only the guarantees in `COVERED`. If any other is to be checked, the checker gets the whole trace.
 `vsync.check.file_check` decides which path a trace takes.
@@ -49,11 +53,14 @@ COVERED: Final = frozenset({
     "FIFO", "ReliableFIFO", "Causal", "CausalAcrossPrimitives", "ReliableCausal",
     "WeakTotalOrder", "ABCASTOrder", "StrongTotalOrder", "ReliableTotalOrder", "GBCASTOrder",
 })  # fmt: skip
-"""The guarantees whose violations the prefilter notices, and whose cases it counts."""
+"""The guarantees that the prefilter supports: it notices their violations, and counts how often they are exercised."""
 
 
 def find_suspects(normalized: NormalizedTrace) -> Suspects:
-    """Returns the suspects of a trace, and how often each guarantee about messages is exercised."""
+    """Scans a whole trace, and returns the messages that may be involved in a violation.
+
+    The result also counts how often each guarantee about messages is exercised.
+    """
     found = Suspects(normalized.excluded)
     causes, order = Causes(normalized, found), TotalOrder(normalized, found)
     scan_messages(normalized, found)
@@ -70,7 +77,11 @@ def find_suspects(normalized: NormalizedTrace) -> Suspects:
 
 
 def _scan_excerpts(normalized: NormalizedTrace, found: Suspects, causes: Causes, order: TotalOrder) -> None:
-    """Finds the groups whose excerpts need a pass of their own. That saves one for each group of a correct trace."""
+    """Records in `found.excerpts` the groups whose views without gaps may contain a violation.
+
+    A gap in one log can hide a violation among the other logs, so such views are checked again in an excerpt. This
+    quick scan saves that extra check for each group of a correct trace.
+    """
     excerpts = whole_spans(normalized)
     if not excerpts:
         return
@@ -85,14 +96,21 @@ def _scan_excerpts(normalized: NormalizedTrace, found: Suspects, causes: Causes,
 
 
 def _crashed(span: Span, line: int) -> Span:
-    """Returns an open span as if its process had crashed, which makes the scan look for skipped messages."""
+    """Returns a copy of an unfinished `span` that ends with a crash on `line`.
+
+    The scan looks for skipped messages only in spans that have an end.
+    """
     ended = copy.copy(span)
     ended.end = Crashed(line=line, process=span.log.name)
     return ended
 
 
 def _scan_end(normalized: NormalizedTrace, found: Suspects, order: TotalOrder) -> None:
-    """Adds the messages of the conflicts at the end of the logs."""
+    """Adds to `found` the messages that show a conflict at the end of the logs.
+
+    There is such a conflict if the processes that still look alive could not all continue without violating a
+    guarantee.
+    """
     compact = normalized.compact
     end = End(compact.logs.values(), normalized.groups, order.primitives, normalized.ending, in_order=compact.in_order)
     end.finder, end.disputes, end.is_ordered = order.finder, order.disputes, order.is_one_order

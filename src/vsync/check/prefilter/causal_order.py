@@ -1,10 +1,12 @@
 """The prefilter for causal order and FIFO order.
 
 The direct causes of a message are its sender's previous multicast, and what the sender has delivered since. Each
-message gets a *depth* greater than theirs, like a Lamport clock. If each multicast precedes its deliveries in the file,
-the depth is simply the number of the message plus one. A process can deliver an effect before its cause only where the
-depth of its deliveries decreases. Only there are causes traced back, and only down to the least depth that is still to
-come. So no vector clocks are needed, and each message is visited at most once for each process.
+message gets a *depth*, which is a Lamport timestamp: it is greater than the depths of the message's causes. If each
+multicast precedes its deliveries in the file, the depth is simply the number of the message plus one.
+
+A process can deliver an effect before its cause only where the depth of its deliveries decreases. Causes are traced
+back only at those points, and only down to the least depth that the process has yet to deliver. So no vector clocks are
+needed, and each message is visited at most once for each process.
 
 Spec: VSProperties (FIFO, Causal, CausalAcrossPrimitives, DeliveryIntegrity). Paper: Lamport 1978.
 """
@@ -28,14 +30,15 @@ ORDERED_TOGETHER: Final = ((CBCAST, GBCAST), (ABCAST, UNIFORM, GBCAST))
 
 
 class Causes:
-    """The causes of all messages of a normalized trace.
+    """The causal relations between all messages of a trace, for finding violations of FIFO and causal order.
 
     Each array has an entry for each message m:
 
-    - `depth`: greater than that of each cause of m. It is 0 if the multicast of m is not recorded.
+    - `depth`: the Lamport timestamp of m, which is greater than that of each cause. It is 0 if the multicast of m is
+      not recorded.
     - `_previous`: the multicast of the same sender before m, or `NOBODY`.
     - `_until`: how many messages the sender had delivered when it multicast m.
-    - `_below`: no cause of m is deeper than this.
+    - `_below`: an upper bound on the depths of the causes of m.
     - `_seen`: the last search that has reached m. Searches are numbered by `_search`, so the array is never cleared.
     - `_effect`: the message from which that search came to m. It counts only while ``_seen[m] == _search``.
     """
@@ -61,7 +64,7 @@ class Causes:
         return self._previous[m] != NOBODY or self._until[m] > 0
 
     def scan(self) -> None:
-        """Finds the messages that a process delivers too late."""
+        """Records in `self.found` the messages that a process delivers against FIFO or causal order."""
         found, normalized, sender = self.found, self.normalized, self.sender
         is_asked = found.asks("Causal", "CausalAcrossPrimitives")
         for delivered in (log.delivered.messages for log in self.logs if log.delivered.messages):
@@ -93,7 +96,11 @@ class Causes:
         return (self._chain(m, effects) for m in causes if self._seen[m] == self._search)
 
     def _early(self, delivered: Sequence[int]) -> dict[int, int]:
-        """Returns the messages with a cause as deep as a later delivery, each with the least such depth."""
+        """Returns the messages in `delivered` that may have been delivered before one of their causes.
+
+        The test uses only depths (Lamport timestamps), so it may include harmless messages. Each message is mapped to
+        the least depth among the later deliveries, which bounds the search for its causes.
+        """
         depth, below, least, early = self.depth, self._below, UNKNOWN, {}
         if self.normalized.compact.in_order:  # the same loop as below, but faster: the depth of m is m + 1
             for m in reversed(delivered):
@@ -110,7 +117,10 @@ class Causes:
         return early
 
     def _overtaken(self, delivered: Sequence[int], guarantee: str) -> bool:
-        """Records each message that is delivered after one of its effects; returns whether there is any."""
+        """Records a violation of `guarantee` for each message in `delivered` that comes after one of its effects.
+
+        Returns whether there is any such message.
+        """
         seen, early = self._seen, self._early(delivered)
         search = self._search = self._search + 1
         if not early:
@@ -125,7 +135,11 @@ class Causes:
         return is_broken
 
     def _follow(self, effect: int, least: int) -> None:
-        """Marks the causes of a message, down to this depth."""
+        """Visits all direct and indirect causes of the message `effect`, and records in `_seen` that this search has
+        reached them.
+
+        Causes whose depth (Lamport timestamp) is below `least` are skipped.
+        """
         depth, seen, search, waiting, until = self.depth, self._seen, self._search, [effect], self._until
         for m in waiting:
             previous = self._previous[m]
@@ -141,7 +155,12 @@ class Causes:
                         waiting.append(cause)
 
     def _chain(self, m: int, ends: set[int]) -> Iterator[int]:
-        """Yields a marked message and its effects; of consecutive ones from one sender, only the last."""
+        """Yields the causal chain by which the current search has reached message `m`, from `m` forwards to its
+        effects.
+
+        The chain stops at a message in `ends`, or where the search began. Of consecutive messages from one sender, only
+        the last is yielded, but `m` is always included.
+        """
         yield m
         while self._seen[m] == self._search and m not in ends:
             if self.sender[self._effect[m]] != self.sender[m]:
@@ -160,7 +179,9 @@ class Causes:
                 latest[sender[m]] = m
 
     def _link(self) -> None:
-        """Records the previous multicast of each message, and gives depth 0 to messages without a multicast."""
+        """Fills in the sender's previous multicast for each message, and sets the depth to 0 where the multicast is
+        missing.
+        """
         previous = self._previous
         for log in self.logs:
             for before, m in pairwise(log.sent.messages):
@@ -171,7 +192,12 @@ class Causes:
                     self.depth[m] = 0
 
     def _deepen(self) -> None:
-        """Computes the depths: advances each process until it delivers a message whose depth is not known yet."""
+        """Computes the depth (Lamport timestamp) of each message, for a file in which deliveries may precede their
+        multicasts.
+
+        Each log is read until it delivers a message whose depth is still unknown, and continues once that depth is
+        known. If logs wait for each other forever, the messages are suspected of violating DeliveryIntegrity.
+        """
         waiting: dict[int, list[Iterator[int]]] = defaultdict(list)
         ready: list[Iterator[int]] = []
         ready += [self._walk(log, waiting, ready) for log in self.logs if log.sent.lines]
@@ -184,7 +210,12 @@ class Causes:
             self.found.inconclusive = "some messages are delivered before they can have been multicast"
 
     def _walk(self, log: Log, waiting: dict[int, list[Iterator[int]]], ready: list[Iterator[int]]) -> Iterator[int]:
-        """Computes the depths of one sender's multicasts. Yields a delivered message whenever it must wait for that."""
+        """Computes the depths (Lamport timestamps) of the multicasts in `log`, as a generator that can pause.
+
+        The generator yields a delivered message whose depth is still unknown, and must be resumed once that depth is
+        known. Whenever it computes a depth, it moves the generators that wait for that message from `waiting` to
+        `ready`.
+        """
         depth, delivered = self.depth, log.delivered.messages
         lines = log.delivered.lines + array("I", [2**32 - 1])  # the last entry stands for "no further delivery"
         previous, until = NOBODY, 0

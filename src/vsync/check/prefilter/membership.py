@@ -1,8 +1,9 @@
 """The prefilter for the guarantees about views and their members.
 
-The views of a group are *orderly* if all processes agree on them and on their states, and the members pass through them
-one by one. Then these guarantees hold, and it is enough to count their cases, view by view. Anything else is left to
-the checker. As there, an install after a gap is neither a move nor an entry from no view.
+The views of a group are *orderly* if all processes agree on each view and its state, and the members install the views
+one by one, without skipping any. The membership guarantees then hold, and it is enough to count how often each is
+exercised. Anything else is left to the checker. As in the checker, an install after a gap counts neither as a move from
+another view nor as a fresh join.
 
 Spec: VSProperties, "Membership". Paper: 2.4, 3.2.
 """
@@ -22,7 +23,11 @@ from vsync.traces.spans import Span, by_view
 
 
 class OrderlyGroup(NamedTuple):
-    """A group with orderly views: its first line, the kinds of its events, and the cases of each guarantee."""
+    """The summary of a group whose views are obviously correct, so that the checker need not look at them.
+
+    `line` is the line of its first event, and `kinds` are the kinds of its membership events. `cases` says how often
+    each membership guarantee is exercised.
+    """
 
     line: float
     kinds: tuple[str, ...]
@@ -30,7 +35,11 @@ class OrderlyGroup(NamedTuple):
 
 
 def orderly_groups(normalized: NormalizedTrace) -> dict[str, OrderlyGroup] | None:
-    """Returns the groups that installs, leaves and states name, in file order; None unless all are orderly."""
+    """Returns a summary of each group, provided that the views of all groups are obviously correct.
+
+    Otherwise the result is None, and the checker has to run. The groups are in the order of the file. A group is
+    included only if it has an install, a leave or a reported state.
+    """
     states: dict[str, list[Stated]] = defaultdict(list)
     for event in normalized.compact.states:
         states[event.group].append(event)
@@ -51,7 +60,11 @@ def orderly_groups(normalized: NormalizedTrace) -> dict[str, OrderlyGroup] | Non
 
 
 def _after_gaps(spans: list[Span], gaps_before: Mapping[float, int]) -> set[float]:
-    """Returns the lines of the installs and leaves that are the first of their processes in a group since a gap."""
+    """Returns the lines of the installs and leaves that directly follow a gap.
+
+    Such an event is the first view change of its process in this group since the gap, so the previous view of the
+    process is unknown.
+    """
     lines = set[float]()
     previous = None
     for span in spans if gaps_before else ():
@@ -69,7 +82,11 @@ def _increase(spans: list[Span]) -> bool:
 
 
 def _are_orderly(views: dict[int, list[Span]], after_gaps: Collection[float]) -> bool:
-    """Says whether all agree on each view, and whoever moves on goes to the very next one."""
+    """Returns whether the views of one group are obviously correct.
+
+    All processes must agree on the members of each view, and each process that moves on must install the very next
+    view. `after_gaps` has the lines of the installs that follow a gap, which may skip views.
+    """
     for number, own in views.items():
         members = own[0].view.members
         names = {*members}
@@ -84,7 +101,11 @@ def _are_orderly(views: dict[int, list[Span]], after_gaps: Collection[float]) ->
 
 
 def _follows(before: list[Span], after: list[Span], after_gaps: Collection[float]) -> bool:
-    """Says whether a member moves from one view to the next or still may, none rejoins it, and ranks are kept."""
+    """Returns whether the change from one view to the next is obviously correct.
+
+    `before` and `after` are the spans of the two views. Some member must have survived the change, or still be able to.
+    No member of the old view may enter the new view as a newcomer, and the members must stay ordered by age.
+    """
     old, new = before[0].view.members, after[0].view.members
     moved = {span.log.name for span in before if type(span.end) is Installed and span.last not in after_gaps}
     entered = {span.log.name for span in after if span.first not in after_gaps} - moved
@@ -96,7 +117,10 @@ def _follows(before: list[Span], after: list[Span], after_gaps: Collection[float
 
 
 def _cases(views: dict[int, list[Span]], after_gaps: Collection[float]) -> dict[str, int]:
-    """Returns how often the checker would exercise each guarantee: it compares an install with those before it."""
+    """Returns how often each membership guarantee is exercised in the `views` of one group.
+
+    The counts are those that the checker would find, which compares each install with the earlier installs.
+    """
     firsts = {number: min([span.first for span in own]) for number, own in views.items()}
     installs = further_moves = neighbours = 0
     for number, own in views.items():

@@ -95,7 +95,7 @@ def _scan_late_messages(normalized: NormalizedTrace, found: Suspects) -> None:
                 sightings.note(event, event.line)
     for observer, seen in sightings.seen.items():
         delivered, sender = compact.logs[observer].delivered, compact.sender
-        # By the number of a failed sender: the line at which the observer sees that.
+        # By the number of a failed sender: the line at which the observer sees its failure.
         since = {compact.logs[failed].number: sighting.place for failed, sighting in seen.items()}
         found.cases[DEFAULT_GROUP, name] += sum(
             delivered.before(line) < len(delivered.lines) for line in since.values()
@@ -107,7 +107,11 @@ def _scan_late_messages(normalized: NormalizedTrace, found: Suspects) -> None:
 
 
 def _scan_failures(normalized: NormalizedTrace, found: Suspects) -> None:
-    """Finds a cycle of failures. Two are ordered only if a message lies between them, so those are the suspects."""
+    """Looks for processes that see failures in contradictory orders, and records the messages that show this.
+
+    A process orders two failures only if it multicasts or delivers a message between them. So those messages become the
+    suspects.
+    """
     failures, logs = Failures(), normalized.compact.logs
     # A process without messages orders no failures. It matters only if a process with messages sees it fail.
     busy = [log for log in logs.values() if log.delivered.lines or log.sent.lines] if found.asks("FailureOrder") else []

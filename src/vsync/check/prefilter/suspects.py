@@ -18,7 +18,11 @@ Key = tuple[str, str]
 
 
 class Suspects:
-    """The suspected `messages`; and by group and guarantee, the `cases` that exercise it and the `times` it fails."""
+    """The result of the prefilter: the messages that may be involved in a violation, and counts for each guarantee.
+
+    `messages` are the suspected messages. By group and guarantee, `cases` counts how often the guarantee is exercised,
+    and `times` how often it seems to be violated. The guarantees in `excluded` are ignored.
+    """
 
     def __init__(self, excluded: Container[str]) -> None:
         self.excluded = excluded
@@ -30,9 +34,9 @@ class Suspects:
         """By group: the kinds of its events."""
         self.messages: set[int] = set()
         self.samples: dict[str, set[int]] = defaultdict(set)
-        """By group: messages with an event of each kind, without which the checker would skip a guarantee."""
+        """By group: messages that supply an event of each kind. The checker skips a guarantee if a kind is missing."""
         self.lost: dict[str, int] = {}
-        """By group: a message that its sender never delivers. Without one, Atomicity fails only through delay."""
+        """By group: a message that its sender never delivers. It shows the checker a loss, and not a mere delay."""
         self.in_conflict: set[str] = set()
         """The groups with a conflict at the end of the logs."""
         self.excerpts: dict[str, list[Span]] = {}
@@ -43,7 +47,11 @@ class Suspects:
         """Why the prefilter may have missed something; empty if it cannot have."""
 
     def add(self, guarantee: str, messages: Iterable[int], group: str = DEFAULT_GROUP, view: int = 0) -> None:
-        """Records one violation, which these messages show. They are iterated only if they are kept."""
+        """Records one suspected violation of `guarantee`, and the `messages` that show it.
+
+        Only the messages of the first `KEPT_MAX` violations in each group are kept. For later violations, `messages` is
+        not even iterated.
+        """
         if guarantee not in self.excluded:
             self.times[group, guarantee] += 1
             if view:
@@ -58,11 +66,15 @@ class Suspects:
 
     @property
     def needs_checker(self) -> bool:
-        """Whether anything is suspected."""
+        """Whether the prefilter suspects any violation or conflict, which the full checker must then confirm."""
         return bool(self.times or self.in_conflict)
 
     def shown(self) -> set[int]:
-        """Returns the messages that the checker gets."""
+        """Returns the messages whose events are to be passed to the full checker.
+
+        These are the suspects, and a few sample messages that the checker needs as context. The result is empty if
+        nothing is suspected.
+        """
         samples = (self.samples[group] for group in {*(group for group, _ in self.times), *self.in_conflict})
         return self.messages.union(self.lost.values(), *samples) if self.needs_checker else set()
 

@@ -20,13 +20,13 @@ from vsync.traces.format import DEFAULT_GROUP, PRIMITIVES, UNIFORM, Installed
 from vsync.traces.spans import Span
 
 COMPARED_MAX: Final = 32
-"""How many ABCASTs of a process are compared to count cases."""
+"""How many of the first ABCASTs of each process are compared when counting how often a guarantee is exercised."""
 
 
 class TotalOrder:
-    """The order of the ABCASTs of a normalized trace.
+    """Finds the ABCASTs that processes deliver in contradictory orders, and records them as suspects in `found`.
 
-    `primitives`, `is_abcast` and `is_uniform` have one byte for each message, at its number.
+    `primitives`, `is_abcast` and `is_uniform` have one byte for each message, indexed by the message's number.
     """
 
     def __init__(self, normalized: NormalizedTrace, found: Suspects) -> None:
@@ -40,11 +40,15 @@ class TotalOrder:
         self.is_one_order = True  # whether all deliveries of all processes are in one order
 
     def flags(self, *primitives: str) -> bytes:
-        """Returns for each message whether it was multicast with one of these primitives."""
+        """Returns one byte for each message, which is 1 if the message was multicast with one of `primitives`, and 0
+        otherwise.
+        """
         return self.primitives.translate(bytes(each in primitives for each in PRIMITIVES).ljust(256))
 
     def scan(self) -> None:
-        """Finds the cycles across all groups."""
+        """Records the suspects for ABCASTOrder and StrongTotalOrder, which compare delivery orders across all
+        groups.
+        """
         found, logs = self.found, self.normalized.compact.logs.values()
         if not self.has_abcasts or not found.asks("WeakTotalOrder", "ABCASTOrder", "StrongTotalOrder"):
             return
@@ -57,7 +61,9 @@ class TotalOrder:
                 last_move[span.log.name] = max(last_move.get(span.log.name, 0), span.end.line)
 
         def settled() -> Iterator[array[int]]:
-            """Returns what each process had delivered when it last moved to another view."""
+            """Returns, for each process, the messages that it had delivered when it last went from one view to
+            another.
+            """
             return (log.delivered.between(0, last_move[log.name]) for log in logs if log.name in last_move)
 
         with_two_abcasts = sum(len(self._first(delivered)) > 1 for delivered in settled())
@@ -71,7 +77,10 @@ class TotalOrder:
                     found.add(name, cycle)
 
     def scan_together(self, group: str, spans: list[Span]) -> None:
-        """Finds the cycles of processes that go together from one view to the next."""
+        """Records the suspects for WeakTotalOrder among the processes that go together from one view to the next.
+
+        `spans` has the events of each of these processes in the old view.
+        """
         if len(spans) > 1:
             self.found.cases[group, "WeakTotalOrder"] += self._two_in_common(
                 span.log.delivered.between(span.first, span.last) for span in spans
@@ -81,7 +90,10 @@ class TotalOrder:
                 self.found.add("WeakTotalOrder", cycle, group, spans[0].view.id)
 
     def _two_in_common(self, sequences: Iterable[array[int]]) -> int:
-        """Returns how many sequences share two of their first ABCASTs with the first ones of those before them."""
+        """Counts the delivery sequences that share at least two ABCASTs with earlier sequences.
+
+        Each such sequence exercises WeakTotalOrder. To save time, only the first ABCASTs of each sequence are compared.
+        """
         if not self.has_abcasts:
             return 0
         cases = 0
@@ -103,7 +115,7 @@ class TotalOrder:
         return cases
 
     def _first(self, delivered: array[int], most: int = COMPARED_MAX) -> set[int]:
-        """Returns the first ABCASTs of a sequence."""
+        """Returns the set of the first `most` ABCASTs in the sequence `delivered`."""
         is_abcast, first = self.is_abcast, set[int]()
         for m in delivered:
             if is_abcast[m]:
@@ -114,7 +126,10 @@ class TotalOrder:
         return first
 
     def _pairs_in_common(self, sequences: list[array[int]]) -> int:
-        """Counts the neighbours in a sequence that have both appeared first in one earlier sequence."""
+        """Quickly estimates how often StrongTotalOrder is exercised by the delivery `sequences` of the processes.
+
+        A pair of adjacent messages in a sequence counts if both messages first appeared in the same earlier sequence.
+        """
         first = [0] * len(self.is_abcast)  # by message: the first sequence that has it, from 1; 0 if none has yet
         pairs = 0
         for number, delivered in enumerate(sequences, start=1):
@@ -131,9 +146,10 @@ class TotalOrder:
 
 
 def _share_two(sequences: list[array[int]]) -> int:
-    """Returns 1 if two sequences have two messages in common, else 0.
+    """Returns 1 if any two of the `sequences` have two messages in common, and 0 otherwise.
 
-    `_pairs_in_common` is quicker, but misses those that are not neighbours, or first appear in different sequences.
+    This is the exact test of whether StrongTotalOrder is exercised. `_pairs_in_common` is quicker, but misses messages
+    that are not adjacent, or that first appear in different sequences.
     """
     # In both bit sets, bit i stands for the sequence with the index i.
     holders: dict[int, int] = {}  # by message: the earlier sequences that have it

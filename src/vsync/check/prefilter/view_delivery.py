@@ -27,7 +27,11 @@ SPANS_MAX = 100
 
 
 class _Stretch(NamedTuple):
-    """The deliveries of a process in one view, with the places of one GBCAST and of the GBCAST before it."""
+    """The messages that a process delivers between two GBCASTs of one view.
+
+    `delivered` has all its deliveries in the view. `end` is the index of a GBCAST, and `begin` is the index of the
+    previous GBCAST, or 0.
+    """
 
     delivered: Sequence[int]
     begin: int
@@ -35,16 +39,16 @@ class _Stretch(NamedTuple):
 
 
 class ViewDelivery:
-    """Scans the groups of a trace, view by view.
+    """Finds, view by view, the messages that a process lacks, or delivers in the wrong view or order.
 
-    Sets of messages are stored as *marks* in arrays with an entry for each message. Each view, and each temporary set,
-    gets a new mark, greater than all before. So no array is ever cleared: the views of the present group have the marks
-    from `start` on, and a smaller entry means "not in this group".
+    Sets of messages are stored as *stamps* in arrays with an entry for each message. Each view, and each temporary set,
+    gets a new stamp, which is greater than all earlier stamps. So no array is ever cleared. The views of the current
+    group have the stamps from `start` on, and a smaller entry means "not in this group".
 
-    - `sent_in`: the mark of the view in which the message was multicast.
-    - `delivered_in`: the mark of the last view, among those placed so far, in which it was delivered.
+    - `sent_in`: the stamp of the view in which the message was multicast.
+    - `delivered_in`: the stamp of the last view, among those scanned so far, in which it was delivered.
     - `safe_in`: `start`, if it was reported as stable in this group.
-    - `marked`: the temporary set of `_new`.
+    - `marked`: the stamps for the temporary set of `_new`.
     """
 
     def __init__(
@@ -60,18 +64,21 @@ class ViewDelivery:
         self.compact, self.found, self.causes, self.order = normalized.compact, found, causes, order
         self.ending, self.gaps_before = normalized.ending, normalized.gaps_before
         self.is_gbcast = order.flags(GBCAST)
-        self.is_ordered = order.flags(GBCAST, UNIFORM)  # within its view
+        self.is_ordered = order.flags(GBCAST, UNIFORM)  # these messages are ordered within their view
         self.has_ordered = 1 in self.is_ordered
         self.delivered_in = [0] * len(normalized.route)
         self.sent_in, self.marked, self.safe_in = (array("I", [0]) * len(normalized.route) for _ in range(3))
         self.cases: defaultdict[str, int] = defaultdict(int)  # in the present group
-        self.mark = 0  # the greatest mark that is taken
+        self.mark = 0  # the greatest stamp in use
         self.start = 0
         self.group, self.view = "", 0  # the group and the number of the view that are being scanned
-        self.in_view: dict[int, array[int]] = {}  # by the mark of a view: the messages delivered in it, each once
+        self.in_view: dict[int, array[int]] = {}  # by the stamp of a view: the messages delivered in it, each once
 
     def scan(self, group: str, spans: list[Span]) -> None:
-        """Finds the suspects of one group."""
+        """Records in `self.found` the messages of `group` that may violate a guarantee about views.
+
+        `spans` has the events of each process in each view of the group.
+        """
         self.group, views = group, by_view(spans)
         busy = [span for span in spans if span.delivered or span.sent or span.safe]
         for kind, name in (("deliver", "delivered"), ("multicast", "sent"), ("safe", "safe")):
@@ -86,7 +93,7 @@ class ViewDelivery:
         if not busy and "deliver" not in recorded:
             return
         self.start, self.mark = self.mark + 1, self.mark + len(views)
-        self.numbers = dict(enumerate(views, self.start))  # the number of each view, by its mark
+        self.numbers = dict(enumerate(views, self.start))  # the number of each view, by its stamp
         self._mark(views)
         self.strays: set[int] = set()  # the messages that are multicast or delivered in more than one view
         members: set[str] = set()
@@ -97,12 +104,14 @@ class ViewDelivery:
                 self.cases["CleanFailure"] += sum(len(span.delivered) for span in own)
             members.update(own[0].view.members)
             self._place(mark, own)
-        self.stray_at: dict[tuple[str, int], int] = {}  # by process and stray: the first line of the span that has it
+        # By process and message in `strays`: the first line of the span in which the process delivers the message.
+        self.stray_at: dict[tuple[str, int], int] = {}
         if self.strays:
             for span in busy:
                 for m in self.strays.intersection(span.delivered):
                     self.stray_at.setdefault((span.log.name, m), span.first)
-        self.ended = {span.first for span in busy if span.view.id and span.end}  # spans go by their first lines
+        # A span is identified by its first line.
+        self.ended = {span.first for span in busy if span.view.id and span.end}
         self.with_safe = [span for span in busy if span.safe]
         for mark, number in self.numbers.items():
             self.view = number
@@ -123,7 +132,9 @@ class ViewDelivery:
     # -- In which view a message is
 
     def _mark(self, views: dict[int, list[Span]]) -> None:
-        """Fills `sent_in` and `safe_in` for the present group."""
+        """Records, for each message of the current group, the view of its multicast and whether it was reported as
+        stable.
+        """
         sent_in, safe_in, start = self.sent_in, self.safe_in, self.start
         for mark, own in enumerate(views.values(), start):
             for span in own:
@@ -133,7 +144,12 @@ class ViewDelivery:
                     safe_in[m] = start
 
     def _place(self, mark: int, spans: list[Span]) -> None:
-        """Marks the messages that are delivered in one view, and finds those that belong to another."""
+        """Records which messages are delivered in one view, and reports those that were multicast or delivered in
+        another view.
+
+        `mark` is the stamp that stands for the view in the arrays, and `spans` has the events of each process in the
+        view.
+        """
         sent_in, delivered_in, start = self.sent_in, self.delivered_in, self.start
         first = 0  # how many of them were delivered in no earlier view
         sent = 0  # how many of them were multicast in this view
@@ -168,7 +184,11 @@ class ViewDelivery:
     # -- What a process lacks
 
     def _scan_view(self, mark: int, spans: list[Span]) -> None:
-        """Finds the suspects among the messages of one view, once all views of the group are placed."""
+        """Finds the messages of one view that a process lacks, or delivers in the wrong order.
+
+        `mark` is the stamp that stands for the view in the arrays. The deliveries of all views of the group must
+        already be recorded.
+        """
         if len({span.log for span in spans}) < len(spans) and self.view:
             self.found.inconclusive = "a process installs one view twice"
             if len(spans) > SPANS_MAX:
@@ -202,7 +222,7 @@ class ViewDelivery:
                 if sent_in[m] == mark and has_cause(m):
                     self.cases["ReliableCausal"] += 1
                     break
-            # Without a next span, it has crashed. After a gap, that does not show what it lacked.
+            # Without a next span, the process has crashed. If a gap precedes the crash, we cannot tell what it lacked.
             shows_lack = span.next or self.are_whole or span.log.name not in self.ending.crashed
             if lacking and shows_lack and self.found.asks("ReliableFIFO", "ReliableCausal"):
                 self._skipped(mark, span, lacking)
@@ -233,16 +253,27 @@ class ViewDelivery:
         return new
 
     def _lacking(self, span: Span, everything: Sequence[int]) -> set[int]:
-        """Returns the messages of a view that a span has not delivered. Without duplicates, counting tells if any."""
+        """Returns the messages in `everything`, which are those of one view, that the process of `span` has not
+        delivered there.
+
+        If the trace has no duplicate deliveries, comparing the two counts shows quickly that nothing is lacking.
+        """
         has_all = len(span.delivered) == len(everything) and not self.found.has_duplicates
         return set() if has_all else {*self._new(span.delivered, everything)}
 
     def _when(self, span: Span, m: int) -> float:
-        """Returns the first line of the span in which the process delivered a message that it lacks here."""
+        """Returns when the process of `span` delivered message `m`, which it has not delivered in the view of `span`.
+
+        The result is the first line of the other span in which it did so, or infinity if it never did.
+        """
         return self.stray_at.get((span.log.name, m), inf)
 
     def _departs(self, span: Span, lacking: set[int], uniform: Sequence[int], stable: Sequence[int]) -> None:
-        """Finds the messages that a process had to deliver before it went to another view or left the group."""
+        """Reports the messages that a process had to deliver before it left a view, but did not.
+
+        `lacking` are the messages of the view that it has not delivered there. It had to deliver its own multicasts,
+        the `uniform` ABCASTs, and the messages that were reported as `stable`.
+        """
         self.cases["Atomicity"] += bool(span.sent)
         self.cases["UniformAgreement"] += len(uniform)
         self.cases["SafeIndication"] += len(stable)
@@ -258,11 +289,16 @@ class ViewDelivery:
             self._each("SafeIndication", lacking.intersection(stable))
 
     def _skipped(self, mark: int, span: Span, lacking: set[int]) -> None:
-        """Finds messages that the process lacks, though it has a later one, when it leaves this or a later view."""
+        """Reports the messages that a process has skipped, in violation of ReliableFIFO or ReliableCausal.
+
+        `lacking` are the messages of the view that the process has not delivered there. Such a message is skipped if
+        the process has delivered a message that depends on it, by the time that it leaves this view or a later one.
+        """
         sender, depth = self.compact.sender, self.causes.depth
         times = {m: self._when(span, m) for m in lacking if self.sent_in[m] == mark}
         had = [m for m in span.delivered if self.sent_in[m] == mark]
-        # A stray that it delivers in a later span may open a new gap, which counts when that span ends.
+        # A message of this view that the process delivers in a later view may reveal another skipped message. That
+        # counts when the later view ends.
         later_spans = {time for time in times.values() if time > span.first and time in self.ended}
         for now in sorted({span.first, *later_spans}):
             had += [m for m, time in times.items() if time <= now]
@@ -278,7 +314,9 @@ class ViewDelivery:
             had = []
 
     def _safe_outside_views(self, span: Span) -> None:
-        """Finds messages that are reported as stable to a process without a view, before it has seen them."""
+        """Reports the messages that a process outside all views is told are stable, before it has multicast or
+        delivered them.
+        """
         log, stable = span.log, {*span.safe}
         if self.compact.in_order and {self.compact.sender[m] for m in stable} == {log.number}:
             return
@@ -293,7 +331,11 @@ class ViewDelivery:
         self._each("SafeIndication", [m for m, _ in early])
 
     def _crashed_without(self, spans: list[Span], stable: Sequence[int], have_all: set[str]) -> None:
-        """Finds messages that were reported as stable in a view, and that a crashed member lacks."""
+        """Finds the messages that were reported as stable in a view, although a member has crashed without delivering
+        them.
+
+        `have_all` are the members that are known to have delivered all messages of the view.
+        """
         own = {span.log.name: span.delivered for span in spans}
         views: set[View] = {span.view for span in spans}
         for name in sorted({name for view in views for name in view.members} - have_all):
@@ -322,7 +364,10 @@ class ViewDelivery:
                 self._before_gbcasts(delivered, only(self.is_gbcast, ordered) if has_uniform else ordered, firsts)
 
     def _scan_prefixes(self, uniform: Iterable[array[int]]) -> None:
-        """Finds the sequences of uniform ABCASTs that are not a prefix of the longest, and duplicates in that one."""
+        """Finds violations of ReliableTotalOrder among the uniform ABCASTs that each process has delivered in one view.
+
+        Each sequence must be a prefix of the longest sequence, and the longest must have no duplicates.
+        """
         *others, longest = sorted(uniform, key=len)
         self.cases["ReliableTotalOrder"] += sum(map(len, others))
         distinct = self._new([], longest)
@@ -334,7 +379,12 @@ class ViewDelivery:
         self._each("ReliableTotalOrder", longest[len(distinct) :][:1])
 
     def _before_gbcasts(self, delivered: Sequence[int], gbcasts: Sequence[int], firsts: dict[int, _Stretch]) -> None:
-        """Compares what a process delivered between two GBCASTs with what their first receiver did."""
+        """Checks that a process has delivered the same messages before each GBCAST as the first receiver of that
+        GBCAST.
+
+        `delivered` has the process's deliveries in one view, and `gbcasts` has the GBCASTs among them. `firsts` has the
+        deliveries of the first receiver of each GBCAST, and is extended here.
+        """
         since, place = 0, -1
         for m in gbcasts:
             place = delivered.index(m, place + 1)
