@@ -1,32 +1,42 @@
-"""Client histories: record what the clients of a system asked and were told, then check that for consistency.
+"""Client histories: record the calls that clients make and the results that they get, then check them for consistency.
 
 The checkers know nothing of the protocols. They see only a ``History``, so they also find faults in the layers above
 the protocols, and in the application itself. ``docs/guides/histories.md`` is the manual.
 
 Begin with ``history``, which records each operation twice, before it starts and after it ends, in memory or in a file.
-``values`` copies and compares their arguments and results.
+``values`` copies and compares the arguments and results.
+
 A checker takes these operations and returns a ``Verdict`` (``verdict``): the property holds, is violated by a few
-operations that it names, or is undecided.
+operations that the verdict names, or is undecided.
 
 - ``linearizability`` searches for an order of the operations that respects real time, and that a sequential model
-  accepts. ``models`` has those of a register, a counter, a key-value store, a queue and a lock, and
-  ``projections`` shortens their search. ``unwritten`` finds a read of a value that nobody wrote, which needs none.
-  ``contradiction`` reduces a violation to the operations that it needs.
+  accepts. ``models`` has the models of a register, a counter, a key-value store, a queue and a lock. ``projections``
+  shortens the search for these models. ``unwritten`` finds, without a search, a read of a value that nobody wrote.
+  ``contradiction`` reduces a violation to the operations that are necessary to show it.
 - ``serializability`` checks transactions that read and write keys.
 - ``exclusion`` checks locks and semaphores: mutual exclusion, and increasing fencing tokens.
 - ``durability`` checks that nothing disappears that was acknowledged or read.
 - ``order`` checks the causal or total order of messages, as applications see it.
 - ``jepsen`` reads what Jepsen and Maelstrom write, and checks their workloads.
-- ``files`` checks a file or folder of either kind, for ``vsync check`` and ``vsync.check.check_file``.
+- ``files`` checks history files, vsync's own or Jepsen's, for ``vsync check`` and ``vsync.check.check_file``.
 - ``report`` adds to a verdict what ``vsync check`` shows: the lines of the operations, and a minimal contradiction.
 - ``late_start`` finds the initial state that would explain a violation, if a history begins in the middle of its run.
-- ``progress`` tells ``vsync check`` how far the check of a long history has come.
-- ``graph`` finds cycles in what must come before what, for the checkers that need it.
+- ``progress`` reports to ``vsync check`` how far the check of a long history has come.
+- ``graph`` finds cycles in a precedence graph, for the checkers that need one.
 
 An operation has three possible outcomes, not two. Suppose that a client writes 1 and times out, the write takes effect
 a second later, and another client then reads 1. If the timeout were recorded as a failure, a correct system would seem
 to return a value that nobody wrote. So such an operation is *unknown*: it may take effect at any time after its start,
 or never. Only an operation that certainly had no effect is *failed*.
+
+The package uses these further terms:
+
+- A *position* is the index of a record (the start or the end of an operation) in the history. Positions, and not clock
+  times, define the real-time order.
+- A *key* names the object on which an operation acts, such as one register among many.
+- The *budget* is the greatest number of steps that a search may take. When it runs out, the verdict is undecided.
+- A history has *evidence* if it could have shown a violation, for example because a read succeeded. A history without
+  evidence is *vacuous*, and its verdict is undecided.
 
 ``vsync.testing.campaign.histories`` uses this package. ``vsync.testing`` exports the public names.
 """

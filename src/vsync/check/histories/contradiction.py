@@ -25,15 +25,18 @@ from vsync.check.histories.values import hashable, same
 from vsync.check.histories.verdict import Verdict, by_key
 
 _LOCK_CHAIN_DIVISOR: Final = 32
-"""With the default budget, the contradiction of a lock may have 31 operations."""
+"""Limits the operations in the contradiction of a lock to ``sqrt(budget)`` divided by this number: 31 by default."""
 
 
 def smallest_contradiction(
     history: Iterable[Operation], model: Model, verdict: Verdict, budget: int
 ) -> list[Operation] | None:
-    """Return operations that contradict each other, and do not without any one of them; None if out of budget.
+    """Reduce a violation of linearizability to a minimal set of operations that contradict each other.
 
-    ``model`` is a built-in one, and ``verdict`` the violation that ``check_linearizable`` has found with it.
+    The set is minimal because leaving out any one operation ends the contradiction. ``model`` is a built-in model, and
+    ``verdict`` is the violation that ``check_linearizable`` has found with that model.
+
+    Return None if no such set is found within ``budget`` steps.
     """
     stuck = verdict.unexplained
     assert stuck
@@ -49,8 +52,9 @@ def smallest_contradiction(
             if not test.contradict(candidates):
                 return None
         if any(isinstance(each, Substep) for each in candidates) and not test.contradict(candidates):
-            return None  # only the order within a call is wrong, which the test leaves open
-        # `needed` and all candidates together contradict. The last of the fewest candidates that do so is necessary.
+            return None  # only the order of one call's substeps is wrong, and `contradict` ignores that order
+        # Invariant: `needed` and all the candidates together are a contradiction. Find the shortest prefix of the
+        # candidates for which that is still true. The last operation of this prefix is necessary.
         while not test.contradict(needed):
             most = 1
             while most < len(candidates) and not test.contradict(needed + candidates[:most]):
@@ -69,24 +73,28 @@ class _OutOfBudget(Exception):
 
 
 class _Configuration(NamedTuple):
-    """A state, and the running operations that have led to it.
+    """One possibility during the sweep: a state of the model, and the running operations that have already taken
+    effect.
 
-    Each running operation has a bit of its own. The bit is cleared everywhere when it ends, and then used again.
+    The operations are stored as bit masks, in which each running operation has a bit of its own. When an operation
+    ends, its bit is cleared in all configurations, and can be reused.
     """
 
     state: Any
     required: int  # the required operations that have taken effect
-    optional: int  # the optional ones that have
+    optional: int  # the optional operations that have taken effect
 
 
 class _Test:
-    """Tests sets of operations for a contradiction. All tests draw on one budget."""
+    """Tests whether subsets of one key's operations contradict each other. All tests share one budget of steps."""
 
     def __init__(self, operations: Sequence[Operation], model: Model, budget: int) -> None:
         self._operations, self._model, self._budget = operations, model, budget
 
     def contradict(self, required: Sequence[Operation]) -> bool:
-        """Return whether these operations have no order, whatever the others did."""
+        """Return whether the ``required`` operations have no linearization, even if all other operations are
+        optional.
+        """
         if not required:
             return False
         end = max(each.completed for each in required)
@@ -94,9 +102,9 @@ class _Test:
         model, must = projected(self._model, used, required), {*required}
         events: list[tuple[float, Operation]] = [(each.invoked, each) for each in used]
         events += [(each.completed, each) for each in used if each.completed <= end]
-        running: dict[Operation, int] = {}  # the bit of each
+        running: dict[Operation, int] = {}  # the bit of each running operation
         possible = [_Configuration(model.initial, 0, 0)]
-        fresh: list[Operation] = []  # those that have started since `possible` was last extended
+        fresh: list[Operation] = []  # the operations that have started since `possible` was last extended
         for number, (position, operation) in enumerate(sorted(events, key=itemgetter(0))):
             if number % PERIOD == 0:
                 note("violated; looking for a minimal contradiction")
@@ -120,7 +128,11 @@ class _Test:
         return False
 
     def _useful(self, required: Sequence[Operation]) -> list[Operation]:
-        """Leave out the optional operations that no order needs: reads, and elements that nobody dequeues."""
+        """Return the ``required`` operations, and the optional operations that could help to linearize them.
+
+        An optional read cannot help, since it changes nothing. Nor can an optional enqueue of an element that no
+        required dequeue returns.
+        """
         must, results = {*required}, {hashable(each.result) for each in required if each.action == "dequeue"}
         is_queue = self._model.step is MODELS["queue"].step
         return [
@@ -141,12 +153,22 @@ class _Test:
         must: set[Operation],
         model: Model,
     ) -> list[_Configuration]:
-        """Add all that the running operations can lead to. The given ones are complete but for the ``fresh`` ones."""
-        # By state and required operations. In each list, no configuration has a subset of another's optional ones.
+        """Return all configurations that can be reached from ``possible`` by applying running operations to the model.
+
+        ``fresh`` has the operations that have started since the last call. The other running operations have already
+        been tried on ``possible``. ``running`` gives the bit of each running operation, and ``must`` has the required
+        operations.
+        """
+        # The configurations found so far, by their state and their required operations. Within one list, no
+        # configuration's optional operations are a subset of another's.
         known: dict[tuple[Hashable, int], list[_Configuration]] = {}
 
         def is_new(one: _Configuration) -> bool:
-            """Add a configuration, unless another has come as far with only some of its optional operations."""
+            """Add a configuration to ``known`` unless it is redundant, and return whether it was added.
+
+            A configuration is redundant if a known one has the same state and required operations, and has used only a
+            subset of its optional operations.
+            """
             alike = known.setdefault((hashable(one.state), one.required), [])
             self._budget -= len(alike) // 16
             if any(other.optional & ~one.optional == 0 for other in alike):

@@ -32,11 +32,11 @@ def check_durable(history: Iterable[Operation]) -> Verdict:
     """
     verdict = Verdict(property=NAME, status="holds")
     history = list(history)
-    has_element = False  # without one that is known to be there, no read can show a loss
+    has_element = False  # whether any element is known to exist; if none is, no read can show a loss
     for key, operations in by_key(history, "add", "read").items():
         adds = _adds(operations)
         reads = [each for each in operations if each.action == "read" and each.outcome == "ok"]
-        # By element: of the add and the reads that show it to be there, the one that has ended first.
+        # For each element, the operation that first proved its existence by ending: its add, or a read.
         witnesses = {element: add for element, add in adds.items() if add.outcome == "ok"}
         for read in reads:  # in the order of their starts, so all that precede this one have been seen
             elements = Counter(map(hashable, read.result))

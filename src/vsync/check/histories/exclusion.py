@@ -1,11 +1,15 @@
-"""Mutual exclusion with fencing tokens.
+"""Checks mutual exclusion and the order of fencing tokens.
 
 A holder that crashes or is paused never records when it lost its lock. So a hold counts only for as long as there is
 evidence of it: from the end of ``acquire`` to the start of the holder's last successful ``use`` or ``release``.
 
-A process that acquires again may have lost its lock, or it may have two tasks that hold it at once. So a ``use`` or a
-``release`` counts for its latest grant that is not released, and only one after that release shows an earlier hold.
-An ``acquire`` with an unknown outcome may be that latest grant, as when a client times out and releases to be safe.
+Suppose that a process acquires a lock twice without a release in between. It may have lost the first grant, or it may
+have two tasks that hold the lock at once. So a ``use`` or a ``release`` counts as evidence only for the latest
+unreleased grant of the process. Once that grant is released, a further ``use`` or ``release`` counts for the earlier
+grant.
+
+An ``acquire`` with an unknown outcome also counts as the latest grant, because a client that times out may release the
+lock to be safe.
 """
 
 from __future__ import annotations
@@ -22,7 +26,7 @@ NO_HOLD: Final = "no 'use' or 'release' follows an 'acquire' of its own process 
 
 
 class _Hold(NamedTuple):
-    """A process certainly holds the lock from the end of `acquire` to the start of `last`."""
+    """An interval in which a process certainly holds a lock: from the end of `acquire` to the start of `last`."""
 
     acquire: Operation
     last: Operation
@@ -63,7 +67,7 @@ def check_mutual_exclusion(history: Iterable[Operation], *, permits: int = 1) ->
 
 
 def _holds(operations: list[Operation]) -> list[_Hold]:
-    """Return the holds for which there is evidence, in the order of their beginnings."""
+    """Return the intervals in which a process is known to have held one lock, sorted by their beginnings."""
     unreleased: dict[str, list[Operation]] = {}  # by process: its acquires, the latest last
     last: dict[Operation, Operation] = {}  # by acquire: the last operation that shows that it still held
     for operation in sorted(operations, key=_position):
@@ -84,13 +88,13 @@ def _holds(operations: list[Operation]) -> list[_Hold]:
 
 
 def _position(operation: Operation) -> float:
-    """A grant counts from its end, and all else from its start."""
+    """Return the position by which to sort an operation: the end of a successful acquire, and otherwise the start."""
     is_grant = operation.action == "acquire" and operation.outcome == "ok"
     return operation.completed if is_grant else operation.invoked
 
 
 def _too_many(holds: list[_Hold], permits: int) -> Verdict | None:
-    holding: list[_Hold] = []  # those that last beyond the beginning of the present one
+    holding: list[_Hold] = []  # the holds that are still in force when the current hold begins
     for hold in holds:
         holding = [*(other for other in holding if hold.acquire.precedes(other.last)), hold]
         if len(holding) > permits:
@@ -101,8 +105,14 @@ def _too_many(holds: list[_Hold], permits: int) -> Verdict | None:
 
 
 def _token_out_of_order(grants: list[Operation], exclusive: list[_Hold]) -> Verdict | None:
-    """Check that tokens differ and follow real time, and that those of an exclusive lock follow its holds."""
-    first_to_end: Operation | None = None  # among those with a token that is at least as great
+    """Return a violation if a fencing token is granted twice or goes backwards, and otherwise None.
+
+    ``grants`` are the acquires that returned a token. A grant that starts after another has ended must have a greater
+    token. ``exclusive`` has the holds of a lock with one permit, in order, and their tokens must increase too. For a
+    lock with several permits, ``exclusive`` is empty.
+    """
+    # The grant that ends first, among those seen so far, which have greater tokens.
+    first_to_end: Operation | None = None
     previous: Operation | None = None
     for grant in sorted(grants, key=lambda each: each.result, reverse=True):
         if previous and previous.result == grant.result:

@@ -1,4 +1,4 @@
-"""Checks the files of client histories, ours or Jepsen's.
+"""Checks files that contain client histories, in vsync's own format or in Jepsen's.
 
 ``vsync check``, ``vsync.check.check_file`` and ``check_jepsen`` all get their verdicts from ``report_file``, so they
 cannot disagree.
@@ -32,7 +32,7 @@ from vsync.traces.files import opened
 
 SNIFFED_BYTES: Final = 1000
 WATCH: Final = "watch"
-"""The action of an operation that only TLC checks (``vsync.modelcheck.validation.histories``)."""
+"""The action name of watch events. Only TLC can check them (``vsync.modelcheck.validation.histories``)."""
 _STATUSES: Final = {"holds": Status.HELD, "violated": Status.VIOLATED, "undecided": Status.NOT_CHECKED}
 
 
@@ -69,15 +69,15 @@ def check_jepsen(
     binary files. A history takes about 1 kB of memory for each operation, and 8 bytes for each element that a read of a
     set returns.
 
-    Some tests start their registers at 0. So a history that holds only from 0 is undecided, unless ``initial``, a
-    valid verdict in ``results.edn`` or the workload ``lin-kv`` fixes its start.
+    Registers start as nil in some tests, and at 0 in others. A history that holds only from 0 is undecided, unless
+    ``initial``, a valid verdict in ``results.edn`` or the workload ``lin-kv`` determines the initial value.
 
     If a history begins in the middle, its first read may return what a missing operation wrote. That is a violation,
     but the report names an initial value from the first results that would explain it. The workloads ``set``,
     ``total-queue`` and ``unordered-queue`` always start empty, so they need the whole history.
 
-    A history without reads may not show whether its pairs have keys. If it holds only with keys, it is undecided until
-    you name the model ``lin-kv``.
+    Without reads, it can be unclear whether a value such as ``[0 1]`` is a key with a value, or a plain pair. If the
+    history holds only with keys, it is undecided until you name the model ``lin-kv``.
 
     In these rare cases, the verdict differs from Jepsen's:
 
@@ -113,7 +113,10 @@ def check_jepsen(
 def check_histories(
     path: str, *, model: str | None, initial: Any, budget: int | None, allow: Iterable[str], ends_early: bool
 ) -> HistoryResult:
-    """Do the work of ``vsync.check.check_file`` for client histories."""
+    """Check the client histories in a file or folder, on behalf of ``vsync.check.check_file``.
+
+    If there are several histories, the result describes the one with the worst verdict.
+    """
     reports = _report_all(path, request_for(model, initial, budget, allow, ends_early))
     name, report = _deciding(reports)
     notes = [*report.operations, *report.notes]
@@ -130,7 +133,10 @@ def check_histories(
 
 
 def request_for(model: str | None, initial: Any, budget: int | None, allow: Iterable[str], ends_early: bool) -> Request:
-    """Return the request for these options. Raises InputError if the model is unknown."""
+    """Build a ``Request`` from the options of a check. Raises InputError if the model is unknown.
+
+    ``initial`` is ``...`` if the user has given no initial value, because None is a possible value.
+    """
     return Request(
         model=workload_named(model).name if model else None,
         expects_keys=model == WITH_KEYS,
@@ -143,12 +149,16 @@ def request_for(model: str | None, initial: Any, budget: int | None, allow: Iter
 
 
 def without_watches(lines: Mapping[Operation, int]) -> list[Operation]:
-    """Return the operations that the Python checker can check."""
+    """Return the operations of a history except its watch events, which only TLC can check."""
     return [each for each in lines if each.action != WATCH]
 
 
 def report_file(name: str, path: Path, request: Request, *, with_spec: bool = False) -> Report:
-    """Check one history, ours or Jepsen's. One that cannot be checked is undecided, and its verdict says why."""
+    """Check one history file, in vsync's own format or in Jepsen's, and return the report.
+
+    If the file cannot be checked, the verdict is undecided and says why. ``name`` is how messages refer to the file.
+    ``with_spec`` says that the user has passed ``--spec``, so that TLC checks the history too.
+    """
     problems: tuple[type[Exception], ...] = (InputError, *unreadable())
     unchecked = UNCHECKED
     try:
@@ -176,7 +186,7 @@ def _is_ours(path: Path) -> bool:
 
 
 def _check_ours(name: str, path: Path, request: Request, *, with_spec: bool) -> Report:
-    """Raises InputError if the file cannot be checked."""
+    """Check a history file in vsync's own format for linearizability. Raises InputError if it cannot be checked."""
     if request.model not in MODELS:
         raise InputError(f"a history of vsync needs --model with one of {', '.join(MODELS)}")
     history = History.load(path)
@@ -209,7 +219,10 @@ def _report_all(path: str, request: Request) -> dict[str, Report]:
 
 
 def _deciding(reports: Mapping[str, Report]) -> tuple[str, Report]:
-    """Return the first history that is violated, or else the first that is undecided, or else the first."""
+    """Return the name and the report of the history with the worst verdict.
+
+    Violated is worse than undecided, which is worse than holds. Among equal verdicts, the first history is chosen.
+    """
     order = ("violated", "undecided", "holds")
     return min(reports.items(), key=lambda each: order.index(each[1].verdict.status))
 

@@ -1,4 +1,4 @@
-"""Graphs of what must come before what, and their cycles."""
+"""Precedence graphs, in which an edge means "must come before", and the search for their cycles."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from graphlib import CycleError, TopologicalSorter
 from typing import Final, Generic, TypeVar
 
 _STARTS_MAX: Final = 20
-"""From how many vertices of a long cycle a shorter one is searched for."""
+"""When a cycle is found, the search for a shorter cycle starts from at most this many of its vertices."""
 
 Vertex = TypeVar("Vertex", bound=Hashable)
 Label = TypeVar("Label")
@@ -32,7 +32,7 @@ class Precedence(Generic[Vertex, Label]):
         return other
 
     def cycle(self) -> list[tuple[Vertex, Vertex, Label]]:
-        """Return the edges of a short cycle, each as source, target and label; none if the graph is acyclic."""
+        """Return the edges of a short cycle as (source, target, label), or an empty list if the graph has no cycle."""
         try:
             TopologicalSorter(self.edges).prepare()
         except CycleError as error:
@@ -41,7 +41,10 @@ class Precedence(Generic[Vertex, Label]):
         return []
 
     def descendants(self, bits: dict[Vertex, int]) -> dict[Vertex, int]:
-        """Return for each vertex of an acyclic graph the union of the ``bits`` of all vertices that come after it."""
+        """Return for each vertex the set of all vertices that can be reached from it, as a bit mask.
+
+        ``bits`` gives the bit that stands for each vertex. The graph must have no cycle.
+        """
         reach = dict.fromkeys(bits, 0)
         # The sorter takes our targets for predecessors. So each target comes, and is complete, before its sources.
         for source in TopologicalSorter(self.edges).static_order():
@@ -50,7 +53,7 @@ class Precedence(Generic[Vertex, Label]):
         return reach
 
     def _shortest_cycle(self, start: Vertex) -> list[tuple[Vertex, Vertex, Label]]:
-        """Return the shortest cycle through a vertex that is on one, by breadth-first search."""
+        """Return the edges of the shortest cycle through the vertex ``start``, which must lie on a cycle."""
         parents: dict[Vertex, Vertex] = {}
         queue = deque([start])
         while start not in parents:

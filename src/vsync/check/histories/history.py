@@ -5,7 +5,7 @@ that the checkers use. It is exact even where clocks are not: many events of a s
 and processes that share a file append to it one after the other. Times are kept for reports.
 
 So a file that ends early is still a correct history: the operations that it leaves open have an unknown outcome. Each
-writer promises an end mark all the same, so that a report can say that the run may have been longer.
+writer still appends an end marker when it closes the file, so that a report can warn if the run may have been longer.
 """
 
 from __future__ import annotations
@@ -38,7 +38,10 @@ FORMAT: Final = "vsync-history"
 VERSION: Final = 1
 
 _RECORDING: Final = threading.RLock()
-"""Held while a record gets its position and is written. A fork waits for it, so that no child finds it taken."""
+"""The lock that is held while a record gets its position and is written.
+
+A fork waits for this lock, so that the child process does not inherit it in the locked state.
+"""
 if hasattr(os, "register_at_fork"):
     os.register_at_fork(
         before=_RECORDING.acquire, after_in_parent=_RECORDING.release, after_in_child=_RECORDING.release
@@ -77,7 +80,8 @@ class Operation:
     start: float
     end: float = math.inf
     _history: History = field(repr=False)
-    _id: tuple[int, int] = field(default=(0, 0), init=False, repr=False)  # in the file; a fork does not change it
+    # The operation's id in the file, which stays the same after a fork.
+    _id: tuple[int, int] = field(default=(0, 0), init=False, repr=False)
 
     def ok(self, result: Any = None) -> None:
         """Record that the operation took effect.
@@ -127,17 +131,22 @@ class Operation:
 
 @define(kw_only=True, eq=False)
 class Substep(Operation):
-    """One of the steps of a call that is not atomic. They all have the start and the end of that call.
+    """One step of a call that is not atomic, such as one dequeue of a call that drains a queue.
+
+    Every step has the start and the end of the whole call.
 
     Attributes:
-        follows: How many of the steps directly before it in the history must take effect first.
+        follows: The number of steps, directly before this one in the history, that must take effect first.
     """
 
     follows: int
 
 
 _SIMULATIONS: Final[WeakKeyDictionary[Operation, ref[asyncio.AbstractEventLoop]]] = WeakKeyDictionary()
-"""The event loop of each simulated operation, until that ends, or its ``with`` block does."""
+"""The event loop of each operation that is in flight in a simulation.
+
+An entry is removed when the operation ends, or when its ``with`` block is left.
+"""
 
 
 def is_in_flight(operation: Operation) -> bool:
@@ -147,7 +156,12 @@ def is_in_flight(operation: Operation) -> bool:
 
 
 class SearchRun:
-    """A block around one run of a search, which notices if that adds to what an earlier run has recorded of a key."""
+    """A context manager around one run of ``vsync.testing.search``, which detects a ``History`` that several runs
+    share.
+
+    ``continues_a_history`` becomes true if this run records an operation on a key for which an earlier run has recorded
+    operations in the same history.
+    """
 
     def __init__(self) -> None:
         self.continues_a_history = False
@@ -160,7 +174,9 @@ class SearchRun:
         _SEARCH_RUN.reset(self._token)
 
     def note(self, history: History, key: Hashable) -> None:
-        """Note that this run records an operation."""
+        """Note that this run records an operation on ``key``, and check whether an earlier run has done so in
+        ``history``.
+        """
         first_runs = _FIRST_RUNS.setdefault(history, {})
         self.continues_a_history |= first_runs.setdefault(key, self) is not self
 
@@ -170,7 +186,7 @@ _FIRST_RUNS: Final[WeakKeyDictionary[History, dict[Hashable, SearchRun]]] = Weak
 
 
 class _Header(msgspec.Struct, tag_field="event", tag="open", omit_defaults=True):
-    """A writer's first record, or with `closes` its end mark."""
+    """The record with which a writer opens the file. With `closes` set, it is the writer's end marker instead."""
 
     format: str
     version: int
@@ -231,7 +247,7 @@ class History:
 
     @property
     def ends_early(self) -> bool:
-        """Whether a writer of the file that ``load`` has read did not close it, so later records may be missing."""
+        """Whether a loaded history may lack its last records, because one of its writers did not close the file."""
         return self._missing_end_marks > 0
 
     def line_of(self, operation: Operation) -> int:
@@ -288,17 +304,20 @@ class History:
         return operation
 
     def unique(self) -> str:
-        """Return a short name that no other call returns in any process that shares the file: for values."""
+        """Return a short text that is unique in this history, for use as a value to write or as the name of a message.
+
+        The text is also unique across all processes that share the history's file.
+        """
         with _RECORDING:
             self._follow_fork()
             self._names += 1
             return f"{self._writer}.{self._names}" if self._writer else str(self._names)
 
     def close(self) -> None:
-        """Write the end mark and close the file, if there is one."""
+        """Write the end marker and close the file. This does nothing if the history has no file."""
         if self._file and not self._file.closed:
             with _RECORDING, self._file:
-                if self._pid == os.getpid():  # a forked process that has recorded nothing must not speak for its parent
+                if self._pid == os.getpid():  # a forked child that has recorded nothing must not end its parent's part
                     self._write(_Header(FORMAT, VERSION, closes=True))
 
     @classmethod
@@ -363,10 +382,13 @@ class History:
     def _announce(self) -> None:
         if self._file:
             self._write(_Header(FORMAT, VERSION, marks_end=True))
-            self._writer = self._file.tell()  # no other process has its header at this place
+            self._writer = self._file.tell()  # this offset is unique, so it serves as the writer's id
 
     def _follow_fork(self) -> None:
-        """Make a forked process a writer of its own. It opens the file again, so as not to share the offset."""
+        """If this process is a forked child, register it as a new writer of the history's file.
+
+        The child opens the file again, so that it does not share the file offset with its parent.
+        """
         if self._file and self._pid != os.getpid():
             self._file.close()
             self._file, self._pid = open(self._file.name, "ab", buffering=0), os.getpid()  # noqa: SIM115
@@ -402,7 +424,8 @@ class History:
         self._position += 1
 
     def _write(self, record: msgspec.Struct) -> None:
-        # The line break comes first, so that a record which was cut short does not spoil that of the next process.
+        # Each record begins with the line break. If a kill cuts one record short, the next process's record still gets
+        # a line of its own.
         if self._file:
             line = b"\n" + _encoded(record)
             if len(line) > LINE_BYTES_MAX:
@@ -427,7 +450,10 @@ def _lines_of(path: str | Path) -> Iterator[bytes]:
 
 
 def _create(path: Path) -> bool:
-    """Create the file with its first line, unless it exists. Of several processes, exactly one does."""
+    """Atomically create a history file with its header line, and return whether this call created the file.
+
+    If several processes try at once, at most one of them succeeds.
+    """
     with tempfile.TemporaryDirectory(dir=path.parent) as scratch:
         draft = Path(scratch, path.name)
         draft.write_bytes(msgspec.json.encode(_Header(FORMAT, VERSION, marks_end=True)))
@@ -439,7 +465,11 @@ def _create(path: Path) -> bool:
 
 
 def _encoded(record: msgspec.Struct) -> bytes:
-    """Return a record as JSON. The values that JSON would change are repeated in ``typed``."""
+    """Encode a record as JSON.
+
+    A value that plain JSON cannot represent exactly, such as bytes, is also stored with its type in the field
+    ``typed``.
+    """
     if isinstance(record, _Invoke | _Complete):
         fields = ("key", "argument") if isinstance(record, _Invoke) else ("result",)
         given = {name: getattr(record, name) for name in fields}
@@ -458,7 +488,7 @@ def _decoded(line: bytes) -> _Header | _Invoke | _Complete:
 
 
 def _is_cut_short(line: bytes) -> bool:
-    """Return whether a line is the beginning of a record."""
+    """Return whether a line is an incomplete record, as a writer leaves it when it is killed while writing."""
     for ending in (b"", b"0"):  # the decoder calls a number such as `12.` malformed, even at the end of the input
         try:
             _DECODER.decode(line + ending)
@@ -469,7 +499,7 @@ def _is_cut_short(line: bytes) -> bool:
 
 
 def _as_key(key: Any) -> Hashable:
-    """Return a key such that True, 1 and 1.0 are three objects."""
+    """Return the hashable form of an operation's key, in which True, 1 and 1.0 are three different keys."""
     return key if isinstance(key, str | int) and not isinstance(key, bool) else hashable(key)
 
 

@@ -1,7 +1,8 @@
-"""Says whether a violation may be due to a history that begins in the middle of its run.
+"""Finds out whether a violation may be due to a history that begins in the middle of its run.
 
-Such a history begins in another state than its model does. So the states that its first results suggest are tried, and
-one is named only if the violation vanishes with it. The verdict stays, since a bug may have made that state.
+In such a history, the object does not start in the model's initial state. So we try the initial states that the first
+results suggest. If one of them makes the violation disappear, the report names it in a note. The verdict remains
+"violated", because a bug may have produced that state.
 """
 
 from __future__ import annotations
@@ -21,20 +22,21 @@ from vsync.check.histories.values import hashable, shorten
 from vsync.check.histories.verdict import Verdict, by_key, evidence_optional
 
 TRIED_MAX: Final = 4
-"""How many states are tried. Each takes another check of one key."""
+"""The greatest number of initial states to try. Each attempt checks the operations of one key again."""
 SHOWN_MAX: Final = 80
 """The longest value that is shown in the advice."""
 _LATE: Final = "The history may begin in the middle of its run"
 _WITHOUT_INITIAL: Final = ("set", "total-queue", "unordered-queue")
-"""The workloads that start empty, whatever the initial value, and report an element that nobody has added."""
+"""The workloads that ignore ``--initial`` and always start empty. An element that nobody has added violates them."""
 
 
 def late_start_notes(
     model: str, history: Iterable[Operation], verdict: Verdict, check: Callable[[Sequence[Operation], Any], Verdict]
 ) -> list[str]:
-    """Return a note if another initial state would explain a violation, and otherwise none.
+    """Return a note for the report if a different initial state would explain the violation in ``verdict``.
 
-    ``check(operations, initial)`` checks the operations of one key against the model or workload.
+    The result is a list with that one note, or an empty list. ``check(operations, initial)`` must check the operations
+    of one key against the model or workload.
     """
     if verdict.status != "violated" or not verdict.operations:
         return []
@@ -61,7 +63,10 @@ def _note(state: Any, key: Any) -> str:
 
 
 def _suggested(model: str, operations: Sequence[Operation], witness: Operation) -> Iterator[Any]:
-    """Yield the initial states that the results suggest, the likeliest first."""
+    """Yield guesses of a key's initial state, derived from the results of its operations, the likeliest guess first.
+
+    ``witness`` is the operation whose result violates the model.
+    """
     succeeded = [each for each in operations if each.outcome == "ok"]
     if model == "lock":
         yield True
@@ -76,7 +81,11 @@ def _suggested(model: str, operations: Sequence[Operation], witness: Operation) 
 
 
 def _of_counter(operations: Sequence[Operation], succeeded: Sequence[Operation], witness: Operation) -> Iterator[int]:
-    """Yield the least value with which no result is too high, and the one that leads to the violating result."""
+    """Yield two guesses of a counter's initial value.
+
+    The first guess is the least value for which no read is too high. The second guess would make the result of
+    ``witness``, the violating operation, correct.
+    """
     adds = [each for each in operations if each.action == "add" and each.outcome != "failed"]
     starts, sums = [each.invoked for each in adds], [0, *accumulate(each.argument for each in adds)]
     with_results = (each for each in succeeded if type(each.result) is int and each.action == "read")
@@ -86,7 +95,10 @@ def _of_counter(operations: Sequence[Operation], succeeded: Sequence[Operation],
 
 
 def _of_value(operations: Sequence[Operation], succeeded: Sequence[Operation]) -> Iterator[Any]:
-    """Yield the values that operations have found, until one has surely overwritten the first."""
+    """Yield guesses of the initial value of a register or a map's key: the values that the early operations observed.
+
+    An operation is early if it starts before any write, put or delete has ended.
+    """
     overwritten = min((each.completed for each in succeeded if each.action in ("write", "put", "delete")), default=None)
     appended = [each.argument for each in operations if each.action == "append"]
     for each in succeeded:
@@ -99,7 +111,7 @@ def _of_value(operations: Sequence[Operation], succeeded: Sequence[Operation]) -
 
 
 def _before(value: Any, appended: Sequence[Any]) -> Any:
-    """Return a value without the appended pieces at its end."""
+    """Return what ``value`` was before the appends, by stripping the pieces in ``appended`` from its end."""
     pieces = [each for each in appended if each]
     while last := next((each for each in reversed(pieces) if value[-len(each) :] == each), None):
         pieces.remove(last)

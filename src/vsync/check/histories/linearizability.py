@@ -1,12 +1,15 @@
 """Linearizability (Herlihy and Wing 1990): each operation takes effect at one instant between its start and its end.
 
 The search is that of Wing and Gong (1993), with Lowe's (2017) cache of visited configurations. It extends an order by
-one operation at a time; the candidates are those that no remaining operation precedes. Keys are searched separately,
-because linearizability is a local property.
+one operation at a time; the candidates are the operations that no remaining operation precedes. Keys are searched
+separately, because linearizability is a local property.
 
-Operations with an unknown outcome stay candidates forever, and would make the search exponential in their number. So
-they are tried last, in ever longer runs; and a configuration is dropped if another one has reached the same state with
-only some of its unknown operations. A read of a value that nobody wrote needs no search (`unwritten`).
+A *known* operation has returned a result, and an *unknown* operation has an unknown outcome. Unknown operations stay
+candidates forever, and would make the search exponential in their number. Two measures prevent that. First, the search
+tries unknown operations last: one in a row, then two in a row, and so on. Second, it drops a configuration if another
+one has reached the same state with only a subset of its unknown operations.
+
+A read of a value that nobody wrote needs no search (see `unwritten`).
 """
 
 from __future__ import annotations
@@ -33,7 +36,7 @@ BUDGET: Final = 1_000_000
 _BLAME_STEPS: Final = 2_000
 """The budget for finding out whether one wrong result accounts for a violation."""
 _EXPLAINING_STEPS: Final = 10
-"""The budget for each operation, if the search is only to explain a violation that is already certain."""
+"""The number of steps allowed per operation in a search that only explains a violation that is already certain."""
 
 
 def check_linearizable(history: Iterable[Operation], model: Model, *, budget: int = BUDGET) -> Verdict:
@@ -42,7 +45,7 @@ def check_linearizable(history: Iterable[Operation], model: Model, *, budget: in
     Failed operations are left out. One with an unknown outcome may take effect at any time after its start, or never.
 
     With the built-in register, map and queue, a read of a value that nobody wrote is a violation whatever the budget.
-    Nobody can tell which actions of your own model read, so there, one success of any action is enough for a verdict.
+    With your own model, one successful operation is enough for a verdict, since vsync cannot know which actions read.
 
     Args:
         history: A ``History``, or any of its operations.
@@ -62,7 +65,10 @@ def check_linearizable(history: Iterable[Operation], model: Model, *, budget: in
 
 
 def with_recorded_initial(model: Model) -> Model:
-    """Give the initial value of a built-in model the form that it has in a history, in which a read returns it."""
+    """Return the model with its initial value converted as a history converts values, for example a tuple to a list.
+
+    The initial value can then be compared with the recorded result of a read. A user's own model is returned unchanged.
+    """
     if _is_built_in(model):
         with contextlib.suppress(TypeError):  # then no read can have returned it
             return Model(recorded(model.initial), model.step)
@@ -83,8 +89,8 @@ def _search_each_key(history: Iterable[Operation], model: Model, budget: int) ->
             search = _Search(operations, model)
             found = search.run(steps if len(undecided) > 1 else budget)
             if found is False and not _is_built_in(model):
-                # Taking equal dicts for one state saves many steps, and an order that is found so is right. But one
-                # may be missed, if the model depends on the order of a dict's keys.
+                # The first search treats equal dicts as one state, which saves many steps. Any order that it finds is
+                # valid. But it may miss an order if the model depends on the order of a dict's keys, so search again.
                 merged, search = search, _Search(operations, model, hashable_in_order)
                 found = search.run(budget)
                 if found is None:
@@ -99,7 +105,10 @@ def _search_each_key(history: Iterable[Operation], model: Model, budget: int) ->
 
 
 def _violated_by(read: Operation, operations: list[Operation], model: Model, budget: int) -> Verdict:
-    """Return the verdict on a key with a read of a value that nobody wrote. A short search may say more about it."""
+    """Return the verdict "violated" for a key on which ``read`` has returned a value that nobody wrote.
+
+    A short search is tried first, because it may give a fuller explanation.
+    """
     search = _Search(operations, model)
     if search.run(min(budget, _EXPLAINING_STEPS * len(operations) + _BLAME_STEPS)) is False:
         return search.explain()
@@ -123,13 +132,15 @@ def _out_of_budget(key: object, budget: int) -> Verdict:
 
 
 class _Prefix(NamedTuple):
-    """The beginning of a linearization.
+    """The beginning of a linearization, as a node in the search.
 
-    It has all known operations before `first`, so bit 0 of `later` is never set. That keeps `later` short in a long
-    history, and gives each set of operations one form, as the cache of visited configurations needs.
+    The known operations (those with a result) are numbered in the order of their ends. The prefix contains all known
+    operations before number `first`, and lacks that one, so bit 0 of `later` is never set. This keeps `later` short in
+    a long history. It also gives each set of operations a single representation, which the cache of visited
+    configurations needs.
     """
 
-    first: int  # the first of the known operations, by their ends, that it lacks
+    first: int  # the number of the first known operation that the prefix lacks
     later: int  # bit i: it has the known operation first + i
     unknown: int  # bit i: it has the unknown operation i
     state: Any  # the state of the model after it
@@ -138,7 +149,7 @@ class _Prefix(NamedTuple):
 
 
 class _Change(NamedTuple):
-    """An operation of the longest order that has changed the state."""
+    """An operation that changed the model's state, in the longest valid order that the search has found."""
 
     operation: Operation
     fits: bool  # whether the unexplained result would be right directly after it
@@ -150,23 +161,24 @@ class _Search:
     def __init__(
         self, operations: list[Operation], model: Model, identity: Callable[[Any], Hashable] = hashable
     ) -> None:
-        self._identity = identity  # equal for the states, and for the arguments, that are interchangeable
+        self._identity = identity  # maps interchangeable states, or arguments, to equal values
         self._exact = model
         self._known = sorted((each for each in operations if each.outcome == "ok"), key=lambda each: each.completed)
         self._unknown = [each for each in operations if each.outcome == "unknown"]
         self._model = projected(model, operations, self._known)
         self._fits = same if _is_built_in(model) else describes
         self._running = _running_at_each_end(self._known)
-        # By `first`, `later` and state: the sets of unknown operations with which prefixes have come there. A prefix
-        # that has spent a superset of one of them has no choice left that the earlier one lacks.
+        # The cache of visited configurations. For each `first`, `later` and state, it lists the sets of unknown
+        # operations that prefixes have used to get there. A prefix that has used a superset of such a set is redundant,
+        # because the earlier prefix still has all of its choices.
         self._visited: dict[tuple[int, int, Hashable], list[int]] = {}
         self._longest = _Prefix(0, 0, 0, model.initial, None, None)
         self._steps = 0
         self._goal = len(self._known)  # how many of the known operations an order must have
-        self._excused: Operation | None = None  # it may have any result
+        self._excused: Operation | None = None  # an operation whose recorded result is ignored, if any
 
     def run(self, budget: int) -> bool | None:
-        """Return whether there is a linearization; None if the budget does not suffice to tell."""
+        """Search for a linearization, and return whether one exists. Return None if ``budget`` steps are not enough."""
         order = itertools.count()
         # A min-heap of the prefixes that are still to be extended. Its entries are plain tuples, since there is one
         # for each step of the search:
@@ -206,7 +218,11 @@ class _Search:
         note(f"ordered {self._longest.first:,} of {len(self._known):,} operations{of_key}")
 
     def explain(self) -> Verdict:
-        """Name the operation with the wrong result, and the operations that set the state which it met."""
+        """Return the verdict "violated" after a failed search, with the few operations that show the violation.
+
+        The verdict names the operation whose result no order explains, and the operations that produced the state which
+        that operation found.
+        """
         first = self._known[self._longest.first]
         stuck, prefix = self._wrong_result() or (first, self._longest)
         self._model = self._exact
@@ -227,7 +243,10 @@ class _Search:
         return attrs.evolve(violated(NAME, reason, [*shown, previous, first, stuck]), unexplained=stuck)
 
     def _repeated(self, prefix: _Prefix) -> _Prefix:
-        """Return the same prefix with its exact states. The search may have used a model that merges some."""
+        """Replay the operations of ``prefix``, and return an equal prefix that has the model's exact states.
+
+        The search may have used a simplified model, which merges states that no result distinguishes.
+        """
         order = []
         while prefix.last and prefix.before:
             order.append(prefix.last)
@@ -238,10 +257,13 @@ class _Search:
         return prefix
 
     def _wrong_result(self) -> tuple[Operation, _Prefix] | None:
-        """Return an operation whose result alone keeps the longest order from continuing, and the order before it.
+        """After a failed search, look for one operation whose wrong result is enough to explain the failure.
 
-        The first operation that no order gets past may be right: it may have seen the effect of a concurrent one that
-        returns later, and with a wrong result.
+        Return that operation and the prefix that leads up to it, or None if there is no such operation.
+
+        The operation A at which the search got stuck need not be the wrong one. A may have seen the effect of a
+        concurrent operation B, which returns later and has the wrong result. So we repeat the search for each operation
+        that overlaps with the end of A, ignoring that operation's result.
         """
         running = self._running[self._longest.first]
         for index in running:
@@ -256,7 +278,9 @@ class _Search:
         return None
 
     def _with_known(self, prefix: _Prefix) -> Iterator[_Prefix]:
-        """Yield the new prefixes that are one known operation longer."""
+        """Yield each unvisited prefix that extends ``prefix`` by one operation whose recorded result the model
+        confirms.
+        """
         for index in self._running[prefix.first]:
             bit, operation = 1 << (index - prefix.first), self._known[index]
             if prefix.later & bit:
@@ -274,7 +298,7 @@ class _Search:
                     yield longer
 
     def _with_unknown(self, prefix: _Prefix) -> Iterator[_Prefix]:
-        """Yield the new prefixes that are one unknown operation longer."""
+        """Yield each unvisited prefix that extends ``prefix`` by one operation with an unknown outcome."""
         deadline, tried = self._known[prefix.first].completed, set()
         for index, operation in enumerate(self._unknown):
             if operation.invoked > deadline:
@@ -293,7 +317,11 @@ class _Search:
         return self._model.step(state, operation.action, operation.argument)
 
     def _is_new(self, prefix: _Prefix) -> bool:
-        """Return whether no earlier prefix is as good as this one, and remember it in that case."""
+        """Return whether ``prefix`` is worth exploring, and if so, record it as visited.
+
+        A prefix is redundant if an earlier prefix reached the same state with the same known operations, and used only
+        a subset of its unknown operations.
+        """
         spent = self._visited.setdefault((prefix.first, prefix.later, self._identity(prefix.state)), [])
         self._steps += len(spent) // 16  # long lists take time too, which the budget must limit
         if any(other & prefix.unknown == other for other in spent):
@@ -303,7 +331,10 @@ class _Search:
 
 
 def _running_at_each_end(known: list[Operation]) -> list[list[int]]:
-    """Return for each operation, by their ends, itself and those that start before its end and end after it."""
+    """Return, for each operation, the indexes of all operations that are running when it ends, including its own index.
+
+    ``known`` must be sorted by the ends of the operations.
+    """
     starts = sorted(range(len(known)), key=lambda index: known[index].invoked, reverse=True)
     running: set[int] = set()
     lists = []

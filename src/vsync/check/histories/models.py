@@ -113,5 +113,8 @@ _READING: Final[dict[object, tuple[str, ...]]] = {
 
 
 def reading_actions(model: Model) -> tuple[str, ...]:
-    """Return the actions whose results depend on the state; none for a user's model, of which that is unknown."""
+    """Return the actions of a built-in model whose results depend on the state, such as ``read``.
+
+    For a user's own model these actions are not known, and the result is empty.
+    """
     return next((actions for step, actions in _READING.items() if step is model.step), ())

@@ -56,7 +56,11 @@ def check_order(history: Iterable[Operation], *, total: bool = False) -> Verdict
 
 
 class _Moment(Struct, frozen=True):
-    """A point at which a send gets its causes, or at which a message enters the causal past of a process."""
+    """An event that matters for causality: the start of a send, the end of a successful send, or a delivery.
+
+    At the start of a send, the message's causes are fixed. At the other two events, the message enters the causal past
+    of the process.
+    """
 
     position: float
     starts_send: bool
@@ -64,7 +68,9 @@ class _Moment(Struct, frozen=True):
 
 
 class _Stretch(NamedTuple):
-    """A process delivers one message before another, perhaps with others in between."""
+    """A part of a cycle in the delivery order: ``process`` delivers the message ``earlier`` at some time before
+    ``later``.
+    """
 
     process: str
     earlier: Hashable
@@ -76,7 +82,7 @@ def _check_causal(sends: dict[Hashable, Operation], deliveries: dict[str, dict[H
     bits = {message: 1 << index for index, message in enumerate(sends)}
     causes = _causes(_moments(sends, deliveries), bits)
     for process, own in deliveries.items():
-        overtaken = 0  # the causes of all that the process has delivered so far; none of them may come later
+        overtaken = 0  # the causes of the messages delivered so far; none of them may be delivered later
         for message, delivery in own.items():
             if overtaken & bits[message]:
                 effect = next(other for other in own if causes[other] & bits[message])
@@ -97,7 +103,7 @@ def _moments(sends: dict[Hashable, Operation], deliveries: dict[str, dict[Hashab
 
 
 def _causes(moments: list[_Moment], bits: dict[Hashable, int]) -> dict[Hashable, int]:
-    """Return for each message the set of all that causally precede it."""
+    """Return, for each message, the set of messages that causally precede it, as a bit mask built from ``bits``."""
     causes: dict[Hashable, int] = {}
     past: dict[str, int] = {}  # by process: what it has sent or delivered so far, with all causes of that
     for moment in moments:

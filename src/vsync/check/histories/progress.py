@@ -1,6 +1,6 @@
 """Lets a command show how far the check of a long history has come.
 
-The readers and the searches call ``note`` now and then. Nothing hears it unless the caller is ``listening``.
+The readers and the searches call ``note`` now and then. That has no effect outside a ``with listening(...)`` block.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ _LISTENER: Final[ContextVar[Callable[[str], None] | None]] = ContextVar("listene
 
 @contextlib.contextmanager
 def listening(listener: Callable[[str], None]) -> Iterator[None]:
-    """Pass the notes of the checks in this block to a function."""
+    """Call ``listener`` with each progress message that a check reports inside this ``with`` block."""
     token = _LISTENER.set(listener)
     try:
         yield
@@ -27,6 +27,6 @@ def listening(listener: Callable[[str], None]) -> Iterator[None]:
 
 
 def note(doing: str) -> None:
-    """Say what the check is doing, such as "reading line 5,000"."""
+    """Report a progress message, such as "reading line 5,000", to the current listener, if there is one."""
     if listener := _LISTENER.get():
         listener(doing)

@@ -16,7 +16,7 @@ from vsync.check.histories.values import hashable
 
 
 class _Unobserved:
-    """Stands for all states that no result shows. Appending to one gives another."""
+    """A placeholder for all states of a model that no recorded result reveals. Appending to it leaves it unchanged."""
 
     def __add__(self, other: object) -> Self:
         return self
@@ -26,7 +26,12 @@ _UNOBSERVED: Final = _Unobserved()
 
 
 def projected(model: Model, operations: Sequence[Operation], checked: Sequence[Operation]) -> Model:
-    """Return a model that accepts the same orders of the operations, if only the ``checked`` results count."""
+    """Return a simplified model with fewer states, which makes the search for a linearization faster.
+
+    The simplified model merges all states that no result in ``checked`` could reveal. It accepts the same orders of
+    ``operations``, provided that only the results of ``checked`` are compared. Only a register and a key-value store
+    are simplified; any other model is returned unchanged.
+    """
     if model.step is REGISTER.step:
         pairs = [each.argument for each in operations if each.action == "cas"]
         if not all(isinstance(pair, list) and pair for pair in pairs):
@@ -55,7 +60,7 @@ def projected(model: Model, operations: Sequence[Operation], checked: Sequence[O
 
 
 def _keeping(model: Model, is_observed: Callable[[Any], bool]) -> Model:
-    """Return a model in which all states that are not observed are one."""
+    """Wrap ``model`` so that all states for which ``is_observed`` is false are merged into one placeholder state."""
 
     def step(state: Any, action: str, argument: Any) -> tuple[Any, Any]:
         after, result = model.step(state, action, argument)

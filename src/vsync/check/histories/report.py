@@ -1,4 +1,4 @@
-"""The result of checking a history from a file, in which operations are known by their lines."""
+"""The report on a history file: the verdict, with the line numbers of the operations and notes for the user."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from vsync.check.histories.verdict import Verdict, evidence_optional, lack_of_su
 from vsync.errors import InputError
 
 MISFITS = (ValueError, TypeError, LookupError, RecursionError)
-"""What a model or a checker raises for values that it cannot work with."""
+"""The exceptions that a model or a checker raises if a history's values do not fit it."""
 
 
 @attrs.frozen(kw_only=True)
@@ -54,7 +54,11 @@ def model_named(name: str, initial: Any) -> Model:
 
 
 def require_violation(from_zero: Verdict) -> None:
-    """Raise InputError unless a register's history, which is violated from nil, is violated from 0 as well."""
+    """Raise InputError if a violation may only be due to the wrong initial value of the registers.
+
+    The caller has found a violation with registers that start as nil. ``from_zero`` is the verdict with registers that
+    start at 0. Unless that verdict is a violation too, the error asks the user for the initial value.
+    """
     if from_zero.status != "violated":
         other = "holds" if from_zero else "is undecided"
         raise InputError(
@@ -66,10 +70,14 @@ def require_violation(from_zero: Verdict) -> None:
 def report_linearizability(
     calls: Sequence[Operation], lines: Mapping[Operation, int], name: str, initial: Any, budget: int
 ) -> Report:
-    """Check operations against a built-in model, and reduce a violation. Raises InputError if they do not fit it."""
+    """Check ``calls`` for linearizability with the built-in model called ``name``, and return the report.
+
+    A violation is reduced to a minimal contradiction if the budget allows. Raises InputError if the operations do not
+    fit the model.
+    """
     model = with_recorded_initial(model_named(name, initial))
     try:
-        with evidence_optional():  # a watch counts too, which is among the `lines`, but is no call
+        with evidence_optional():  # a watch event is evidence too, but it is only in `lines`, not in `calls`
             verdict = check_linearizable(calls, model, budget=budget)
         smallest = smallest_contradiction(calls, model, verdict, budget) if verdict.unexplained else None
     except MISFITS as error:

@@ -1,7 +1,7 @@
 """Serializability of transactions that read and write keys.
 
 Written values are unique, so each read names the transaction that it read from. A transaction that reads a key and then
-writes it comes directly after that writer: such writers form a chain. This gives the write-read, write-write and
+writes it comes directly after that writer: such writers form a *chain*. This gives the write-read, write-write and
 read-write dependencies of Adya (1999), which must have no cycle. Each blind write begins another chain, and the order
 of two chains of a key is a choice (the polygraph of Papadimitriou 1979). Only those choices need a search.
 """
@@ -25,11 +25,11 @@ _Graph = Precedence[Operation, str]
 
 
 class _Chain(NamedTuple):
-    """Consecutive versions of a key."""
+    """A sequence of versions of one key, in which the writer of each version has read the previous version."""
 
     key: Hashable
-    head: Operation  # wrote the first version
-    tail: list[Operation]  # wrote or read the last version
+    head: Operation  # the transaction that wrote the first version
+    tail: list[Operation]  # the transactions that wrote or read the last version
 
 
 class _Anomaly(Exception):
@@ -72,13 +72,18 @@ def check_serializable(history: Iterable[Operation], *, strict: bool = False, bu
 
 
 class _Dependencies:
-    """The committed transactions, the edges that every serial order has, and the chains of blind writes by key."""
+    """The dependencies between transactions that follow from their reads and writes without any search.
+
+    ``committed`` lists the committed transactions. ``graph`` has the edges that every serial order must respect.
+    ``chains`` has, for each key, the chains of versions that begin with a blind write (a write without an earlier read
+    of the key).
+    """
 
     def __init__(self, transactions: list[Operation]) -> None:
         self.graph: _Graph = Precedence()
         self.chains: dict[Hashable, list[_Chain]] = {}
         self._writers: dict[_Version, Operation] = {}
-        self._final: dict[Operation, dict[Hashable, Hashable]] = {}  # the last write of each key
+        self._final: dict[Operation, dict[Hashable, Hashable]] = {}  # by transaction and key: the last value written
         self._readers: dict[_Version, list[Operation]] = {}
         for transaction in transactions:
             self._note_writes(transaction)
@@ -105,7 +110,11 @@ class _Dependencies:
                 self._final[transaction][key] = value
 
     def _note_reads(self, transaction: Operation) -> dict[Hashable, Hashable]:
-        """Add the edges from the writers that a transaction reads from, and return the values that it read of them."""
+        """Add an edge to ``transaction`` from each transaction whose write it has read, and return those reads by key.
+
+        Reads of the transaction's own writes are left out. Raises ``_Anomaly`` for a read that no serial order can
+        explain.
+        """
         seen: dict[Hashable, Hashable] = {}  # by key: what it has last read or written
         external = {}  # by key: what it has read before it wrote there
         for kind, key, value in _steps(transaction):
@@ -132,7 +141,12 @@ class _Dependencies:
         return external
 
     def _follow(self, key: Hashable, writer: Operation | None) -> list[Operation]:
-        """Add the edges of the chain that begins with this writer, or with the initial value; return its tail."""
+        """Follow the chain of versions of ``key`` that begins with ``writer``, and add its read-write edges to the
+        graph.
+
+        If ``writer`` is None, the chain begins with the initial value. Return the transactions that wrote or read the
+        chain's last version.
+        """
         while True:
             value = self._final[writer][key] if writer else None
             readers = self._readers.get((key, value), [])
@@ -159,7 +173,7 @@ def _steps(transaction: Operation) -> list[tuple[str, Hashable, Hashable]]:
 
 
 def _add_real_time(graph: _Graph, committed: list[Operation]) -> None:
-    """Add an edge from each transaction to those that start after its end, except where others imply it."""
+    """Add an edge from each transaction to every transaction that starts after its end, omitting implied edges."""
     ended = sorted(committed, key=lambda each: each.completed, reverse=True)
     latest: list[Operation] = []  # the transactions that have ended, without those that precede another of them
     for transaction in committed:
@@ -171,7 +185,12 @@ def _add_real_time(graph: _Graph, committed: list[Operation]) -> None:
 
 
 def _search(dependencies: _Dependencies, budget: int) -> Verdict:
-    """Order each pair of chains: first those that the graph forces, then by trying both ways."""
+    """Search for an order of each key's chains of versions that leaves the graph without a cycle, and return the
+    verdict.
+
+    Pairs of chains whose order the graph already forces are ordered first. For the remaining pairs, both orders are
+    tried, with backtracking.
+    """
     # A set of transactions is an integer, in which bit i stands for the i-th committed one.
     bits = {transaction: 1 << index for index, transaction in enumerate(dependencies.committed)}
     # The pairs are counted before they are listed, since too many would fill the memory.

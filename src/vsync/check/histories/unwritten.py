@@ -18,10 +18,13 @@ _SEQUENCES: Final = (str, bytes, list, tuple)
 
 
 def read_of_nothing(operations: Sequence[Operation], model: Model) -> Operation | None:
-    """Return the first of a key's reads whose result is neither the initial value nor written by an operation.
+    """Return the first read among one key's operations whose result nobody has written, or None if there is no such
+    read.
 
-    With appends, it may also consist of several such values. Only a register, a map and a queue return what was
-    written. For other models, the result is None.
+    The initial value counts as written. If the history has appends, so does any concatenation of written values.
+
+    Only the built-in register, map and queue are checked, because only their reads return written values. For other
+    models, the result is None.
     """
     if model.step is MODELS["queue"].step:
         written = [None, *model.initial]
@@ -45,11 +48,14 @@ def read_of_nothing(operations: Sequence[Operation], model: Model) -> Operation 
 
 
 def _is_joined(value: Any, pieces: Container[Hashable], lengths: Iterable[int]) -> bool:
-    """Return whether a value can be cut into some of the pieces, which have these lengths."""
+    """Return whether ``value`` is a concatenation of values from ``pieces``.
+
+    ``lengths`` has the lengths of the pieces.
+    """
     if not isinstance(value, _SEQUENCES):
         return False
     whole: Any = hashable(value[:])  # a slice has lost the name of its type, like the result of an append
-    reached, waiting = {0}, [0]  # the places at which a piece may begin
+    reached, waiting = {0}, [0]  # the offsets at which a piece may begin
     while waiting and len(whole) not in reached:
         start = waiting.pop()
         for length in lengths:

@@ -26,7 +26,10 @@ _SIMPLE: Final = frozenset({str, int, bytes, type(None)})
 
 
 class _Named:
-    """A dict, list, text or number that stands for a value of another type, after which its class is named."""
+    """The base of the classes that stand in for a user's types in a history.
+
+    Each such class also derives from dict, list, str or a number type, and has the name of the type that it replaces.
+    """
 
     def __repr__(self) -> str:
         return f"{type(self).__name__}({_unnamed(self)!r})"
@@ -40,7 +43,9 @@ class _Named:
 
 @attrs.frozen(repr=False)
 class _Typed:
-    """A hashable value that equals only those of the same kind."""
+    """A hashable value tagged with the name of its type (``kind``), so that values of different types are never
+    equal.
+    """
 
     kind: str
     value: Hashable
@@ -50,7 +55,10 @@ class _Typed:
 
 
 def recorded(value: Any) -> Any:
-    """Return the copy of a value that a history keeps. Raises ``TypeError`` if it has no form in JSON."""
+    """Return a deep copy of a value in the form in which a history stores it.
+
+    Raises ``TypeError`` if the value cannot be converted to JSON.
+    """
     if type(value) in _SIMPLE or type(value) in (bool, float):
         return value
     match value:
@@ -81,7 +89,10 @@ def recorded(value: Any) -> Any:
 
 
 def named(kind: str, form: Any) -> Any:
-    """Return a dict, list, text or number as one that stands for a value of this kind."""
+    """Return a copy of the dict, list, text or number ``form`` whose class has the name ``kind``.
+
+    This is how a history represents a value of a type that JSON lacks, such as a dataclass or a set.
+    """
     base: type = type(form)
     return _class_named(kind, base)(form)
 
@@ -94,7 +105,11 @@ def same(one: Any, other: Any) -> bool:
 
 
 def describes(result: Any, value: Any) -> bool:
-    """Return whether the result of a user's model is a recorded value. It may be that value's form in JSON."""
+    """Return whether ``result``, which a user's model has returned, matches the recorded ``value``.
+
+    This is more lenient than ``same``: the model may also return the value's JSON form, such as a dict in place of a
+    dataclass.
+    """
     if same(result, value):
         return True
     if type(value) is bytes:
@@ -123,7 +138,9 @@ def describes(result: Any, value: Any) -> bool:
 
 
 def hashable(value: Any) -> Hashable:
-    """Return a value in a form that can be a member of a set, and that keeps its types apart."""
+    """Return a hashable form of a value, in which equal values of different types, such as 1 and True, stay
+    different.
+    """
     if type(value) in _SIMPLE:
         pass
     elif isinstance(value, _Named):
@@ -141,7 +158,9 @@ def hashable(value: Any) -> Hashable:
 
 
 def hashable_in_order(value: Any) -> Hashable:
-    """Return a value as ``hashable`` does, but keep dicts apart whose keys are in different orders."""
+    """Return a hashable form of a value, like ``hashable``, but one that also depends on the order of each dict's
+    keys.
+    """
     if isinstance(value, _Named):
         return _Typed(type(value).__name__, hashable_in_order(_unnamed(value)))
     if isinstance(value, dict):
@@ -159,7 +178,10 @@ def shorten(value: Any) -> str:
 
 
 def as_json(value: Any) -> Any:
-    """Return a recorded value without the names of its types. The JSON encoder changes what else it must."""
+    """Convert a recorded value to plain dicts, lists and scalars, dropping the names of its original types.
+
+    Values such as bytes and NaN are left for the JSON encoder to convert.
+    """
     form = _unnamed(value)
     if isinstance(form, list):
         return [*map(as_json, form)]
@@ -167,7 +189,7 @@ def as_json(value: Any) -> Any:
 
 
 def is_json(value: Any) -> bool:
-    """Return whether JSON can hold a recorded value as it is."""
+    """Return whether a recorded value can be written as plain JSON without losing any information."""
     if type(value) is list:
         return all(map(is_json, value))
     if type(value) is dict:
@@ -176,7 +198,7 @@ def is_json(value: Any) -> bool:
 
 
 def with_types(value: Any) -> Any:
-    """Return a recorded value as JSON in which each object names a type."""
+    """Encode a recorded value as JSON data that preserves its types, such as ``{"bytes": "AA=="}`` for bytes."""
     match value:
         case _Named():
             return {"named": [type(value).__name__, with_types(_unnamed(value))]}
@@ -190,7 +212,7 @@ def with_types(value: Any) -> Any:
 
 
 def from_types(form: Any) -> Any:
-    """Undo ``with_types``. Raises ``ValueError`` or ``TypeError`` for anything else."""
+    """Decode a value that ``with_types`` has encoded. Malformed input raises ``ValueError`` or ``TypeError``."""
     match form:
         case list():
             return [*map(from_types, form)]
@@ -214,7 +236,10 @@ def _as_key(key: Any) -> Any:
 
 
 def _unnamed(value: Any) -> Any:
-    """Return the plain dict, list, text or number behind a named value; any other value as it is."""
+    """Convert a value that ``named`` has made back to a plain dict, list, text or number.
+
+    Return other values unchanged.
+    """
     if not isinstance(value, _Named):
         return value
     base = type(value).__bases__[1]
@@ -223,5 +248,8 @@ def _unnamed(value: Any) -> Any:
 
 @cache
 def _class_named(kind: str, base: type) -> type:
-    """Return the class that stands for a kind. The cache makes it one class, and not one for each value."""
+    """Return a subclass of ``base`` with the name ``kind``.
+
+    It is cached, so that all values of one kind share a class.
+    """
     return type(kind, (_Named, base), {})

@@ -13,18 +13,18 @@ from vsync.check.histories.history import Operation, is_in_flight
 
 ACTIONS_SHOWN_MAX: Final = 5
 _EVIDENCE: Final[ContextVar[Evidence | None]] = ContextVar("evidence", default=None)
-"""The value of the enclosing ``evidence_optional``, if there is one."""
+"""The ``Evidence`` of the enclosing ``with evidence_optional()`` block, or None outside such a block."""
 
 
 @frozen(kw_only=True)
 class Verdict:
     """The result of a check. It is true only if the property holds, so ``assert check_...(history)`` works.
 
-    A history has no evidence if it is empty, if every call has failed or timed out, or if it lacks one side of the
-    checker's actions, such as the reads of its writes. But while a call is in flight in a running simulation, such a
+    A history without evidence is undecided. It has none if it is empty, if every call has failed or timed out, or if it
+    lacks an action that the checker needs, such as a read. While a call is in flight in a running simulation, such a
     history holds for now. Check it once more after the run, when that call counts as timed out.
 
-    It also holds in one run of ``search`` or of a ``NodesMachine``, because faults can cut off every call of a correct
+    Such a history also holds in one run of ``search`` or a ``NodesMachine``, as faults can stop all calls of a correct
     application. The whole search, or the ``with`` block of a machine, is undecided if no run has had a success.
 
     Attributes:
@@ -69,7 +69,7 @@ class HistoryViolation(AssertionError):
 
 
 class Undecided(AssertionError):
-    """A checker could not tell whether a history has a property, or a search or a run whether a program is right."""
+    """Raised when a check cannot decide whether a history has a property, or whether a tested program is correct."""
 
 
 def violated(name: str, reason: str, operations: Iterable[Operation]) -> Verdict:
@@ -79,18 +79,22 @@ def violated(name: str, reason: str, operations: Iterable[Operation]) -> Verdict
 
 
 def unless_vacuous(verdict: Verdict, operations: Iterable[Operation], *actions: str) -> Verdict:
-    """Return undecided in place of "holds" unless an operation has succeeded, with one of these actions if any.
+    """Return ``verdict``, but change "holds" to "undecided" if no relevant operation has succeeded.
 
-    They are the actions without which nothing can be violated, such as the delivery of a message.
+    ``actions`` are the actions without which the property cannot be violated, such as ``deliver``. If none are given,
+    every operation is relevant.
     """
     operations = list(operations)
     return unless_lacking(verdict, operations, lack_of_success(operations, *actions))
 
 
 def unless_lacking(verdict: Verdict, operations: Iterable[Operation], lack: str) -> Verdict:
-    """Return undecided in place of "holds" if there is a ``lack``, which says why the history shows nothing.
+    """Return ``verdict``, but change "holds" to "undecided" if the history has no evidence.
 
-    While an operation is in flight in a simulation, it is too early to say that.
+    ``lack`` says why the history has no evidence. It is empty if the history has some.
+
+    The verdict stays unchanged while an operation is in flight in a simulation, because evidence may still come. It
+    also stays unchanged inside ``evidence_optional``, which only records the ``lack``.
     """
     if evidence := _EVIDENCE.get():
         evidence.note(verdict.property, lack)
@@ -100,7 +104,11 @@ def unless_lacking(verdict: Verdict, operations: Iterable[Operation], lack: str)
 
 
 def lack_of_success(operations: list[Operation], *actions: str) -> str:
-    """Return why a history shows nothing, and what to do; or nothing if one of these actions, or any, has succeeded."""
+    """Return a message that explains why a history has no evidence, or an empty text if the history has some.
+
+    The evidence is a successful operation with one of the ``actions``, or with any action if none are given. The
+    message also tells the user what to do.
+    """
     tried = [each for each in operations if not actions or each.action in actions]
     if any(each.outcome == "ok" for each in tried):
         return ""
@@ -115,13 +123,13 @@ def lack_of_success(operations: list[Operation], *actions: str) -> str:
 
 
 class Evidence:
-    """Collects whether each property that is checked in several runs has had a successful operation in any of them."""
+    """Tracks, over several runs, whether each checked property has had at least one history with evidence."""
 
     def __init__(self) -> None:
-        self._lacks: dict[str, str] = {}  # by property: why its latest history shows nothing, or "" once one has
+        self._lacks: dict[str, str] = {}  # by property: why its latest history had no evidence, or "" once any had some
 
     def note(self, name: str, lack: str) -> None:
-        """Note that a property was checked, and why that history shows nothing, if it does not."""
+        """Record that the property ``name`` was checked. ``lack`` says why the history had no evidence, or is empty."""
         if self._lacks.get(name) != "":
             self._lacks[name] = lack
 
@@ -137,10 +145,11 @@ class Evidence:
 
 @contextlib.contextmanager
 def evidence_optional() -> Iterator[Evidence]:
-    """Let a history hold in which nothing has succeeded, for a caller who looks for a success elsewhere.
+    """Make the checkers in this ``with`` block return "holds" instead of "undecided" for a history without evidence.
 
-    A ``NodesMachine``, for instance, draws runs in which the majority crashes before any call. That is no failure of
-    the application. So it asks the block's value whether all of its runs together have shown something.
+    This is for a caller that looks for evidence elsewhere. For example, a ``NodesMachine`` generates some runs in which
+    the majority crashes before any call, which is no fault of the application. The machine asks the yielded
+    ``Evidence`` whether any of its runs had evidence.
     """
     evidence = Evidence()
     token = _EVIDENCE.set(evidence)
@@ -158,7 +167,10 @@ def require_no_doubts(doubts: Iterable[str]) -> None:
 
 
 def by_key(history: Iterable[Operation], *actions: str) -> dict[Hashable, list[Operation]]:
-    """Return the operations of each key in the order of their starts; only those with these actions, if any."""
+    """Group the operations by key, and sort each group by start.
+
+    If ``actions`` are given, include only those actions.
+    """
     parts: dict[Hashable, list[Operation]] = {}
     for operation in sorted(history, key=lambda operation: operation.invoked):
         if not actions or operation.action in actions:

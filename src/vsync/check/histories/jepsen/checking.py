@@ -33,15 +33,15 @@ from vsync.errors import InputError
 from vsync.traces.jepsen_store import HISTORY_NAMES, Run, run_of
 
 UNCHECKED: Final = "consistency"
-"""The property in the verdict on a file whose workload is not known."""
+"""The name of the property that a verdict gives if the file's workload is not known."""
 
 
 @attrs.frozen(kw_only=True)
 class Request:
-    """What the user has asked for. The attributes are the arguments of ``check_jepsen``.
+    """The options with which the user has asked to check a history. Most are the arguments of ``check_jepsen``.
 
-    ``expects_keys`` says that the name which the user gave the model implies independent keys. ``has_initial`` says
-    that the user has given ``initial``, which may be nil.
+    ``expects_keys`` is true if the user has named the model ``lin-kv``, whose values are pairs ``[key value]``.
+    ``has_initial`` is true if the user has given an initial value. It is needed because that value may be None (nil).
     """
 
     model: str | None = None
@@ -54,7 +54,10 @@ class Request:
 
 
 def report_jepsen(path: Path, request: Request) -> Report:
-    """Check one history. Raises InputError, or an error of ``unreadable``, if it cannot be checked."""
+    """Check one Jepsen history, and return the report.
+
+    If the history cannot be checked, this raises InputError, or one of the I/O errors that ``unreadable()`` lists.
+    """
     if path.is_dir():
         raise InputError(f"this run has none of {', '.join(HISTORY_NAMES)}, and vsync does not read binary histories")
     run = run_of(path)
@@ -62,7 +65,8 @@ def report_jepsen(path: Path, request: Request) -> Report:
     history = read_jepsen(path, run, expects_keys=expects_keys)
     report = _report_with_notes(history, request, run)
     if report.verdict.status == "violated" and history.may_have_keys:
-        # No read shows whether `write [0 1]` writes a pair, or 1 to the key 0. A violation must be one either way.
+        # Without a read, `write [0 1]` may write a pair, or write 1 to the key 0. Report a violation only if both
+        # interpretations are violated.
         history = read_jepsen(path, run, expects_keys=True)
         report = _report_with_notes(history, request, run)
         if report.verdict:
@@ -120,7 +124,11 @@ def _report_with_notes(history: JepsenHistory, request: Request, run: Run) -> Re
 
 
 def _require_known_workload(history: JepsenHistory, violated: Workload, request: Request, run: Run) -> None:
-    """Raise InputError if a history that violates a guessed workload may be a correct run of another."""
+    """Raise InputError if a violation may only be due to a wrong guess of the history's workload.
+
+    ``violated`` is the guessed workload. The guess is in doubt if another plausible workload is not violated, or if
+    Jepsen's own results call the run valid.
+    """
     other = alternative_to(violated, history, run)
     if other and _report(history, other, request).verdict.status != "violated":
         raise InputError(
@@ -161,7 +169,7 @@ def _setting(history: JepsenHistory, workload: Workload, request: Request) -> Se
 def _check_from(
     history: JepsenHistory, workload: Workload, request: Request, operations: Sequence[Operation], initial: Any
 ) -> Verdict:
-    """Check the operations of one key from another initial state."""
+    """Check the operations of one key against the workload, with ``initial`` as the key's initial state."""
     if workload.check:
         return workload.check(operations, _setting(history, workload, attrs.evolve(request, initial=initial)))
     return check_linearizable(operations, model_named(workload.name, initial), budget=request.budget)
@@ -178,7 +186,10 @@ def _operations_of(history: JepsenHistory, workload: Workload) -> Mapping[Operat
 
 
 def _unknown_functions(history: JepsenHistory, workload: Workload) -> dict[str, int]:
-    """Return the functions that the workload lacks, each with its first line. Failed operations had no effect."""
+    """Return the functions (``:f``) that occur in the history but not in the workload, each with its first line.
+
+    Failed operations are ignored, because they had no effect.
+    """
     first: dict[str, int] = {}
     for each, line in history.lines.items():
         if each.action not in workload.functions and each.outcome != "failed":
@@ -187,7 +198,11 @@ def _unknown_functions(history: JepsenHistory, workload: Workload) -> dict[str, 
 
 
 def _require_known_functions(history: JepsenHistory, workload: Workload, request: Request) -> None:
-    """Raise InputError for an unknown function. It may write, so without it even a violation would prove nothing."""
+    """Raise InputError if the history has a function (``:f``) that the workload does not know.
+
+    Such an operation may change the state, so a check that left it out could report a false violation. The user can
+    accept that risk with ``--allow unknown-events``.
+    """
     unknown = _unknown_functions(history, workload)
     if not unknown:
         return
@@ -202,16 +217,21 @@ def _require_known_functions(history: JepsenHistory, workload: Workload, request
 
 
 def _may_start_at_zero(workload: Workload, request: Request, run: Run) -> bool:
-    """Return whether to try registers that start at 0. Many tests give Knossos such ones, and no file says so.
+    """Return whether a violated history should be checked again with registers that start at 0 instead of nil.
 
-    Maelstrom's keys start as nil. A run that Jepsen calls invalid fixes no start: any of its checkers may have failed.
+    Many Jepsen tests start their registers at 0, and no file of the run says so. The second check is not needed if the
+    user has given an initial value, or if the test is Maelstrom's, whose keys start as nil. An invalid verdict from
+    Jepsen says nothing about the initial value, because any of the test's checkers may have caused it.
     """
     is_fixed = request.has_initial or request.expects_keys or run.test == WITH_KEYS
     return workload.name == "register" and not is_fixed
 
 
 def _what_jepsen_accepts(history: JepsenHistory, workload: Workload, request: Request, run: Run) -> Iterator[str]:
-    """Yield a sentence if less is asked of a violated history in Jepsen."""
+    """Yield a note for the report if Jepsen itself may accept a history that vsync finds violated.
+
+    The note explains that Jepsen's checker requires less. At most one note is yielded.
+    """
     if workload.name == "register" and (sentence := _what_knossos_accepts(history, request)):
         yield sentence
         return
@@ -230,7 +250,7 @@ def _what_knossos_accepts(history: JepsenHistory, request: Request) -> str:
     has_nil_reads = any(each.action == "read" and each.outcome == "ok" and each.result is None for each in calls)
 
     def holds(operations: list[Operation], initial: Any) -> bool:
-        with evidence_optional():  # Knossos asks for none
+        with evidence_optional():  # Knossos does not require that any read succeeds
             return bool(check_linearizable(operations, model_named("register", initial), budget=request.budget))
 
     of_nil = "Knossos lets a read of nil match any state, and vsync does not. Without those reads, the history holds"

@@ -13,9 +13,13 @@ from vsync.check.histories.verdict import Verdict
 
 
 def check_bounds(operations: Sequence[Operation], setting: Setting) -> Verdict:
-    """Check that each read has the additions that ended before it, and at most those that started before its end.
+    """Check that each read of a counter lies between a lower and an upper bound.
 
-    Jepsen's ``counter`` refuses negative amounts. Here they count for the opposite bound.
+    The lower bound is the sum of the additions that ended before the read started. The upper bound is the sum of the
+    additions that started before the read ended.
+
+    Jepsen's ``counter`` refuses negative amounts. Here a negative amount lowers the lower bound once it has started,
+    and the upper bound once it has ended.
     """
     adds, reads = _adds(operations), _reads(operations)
     if not reads:
@@ -40,7 +44,10 @@ def check_bounds(operations: Sequence[Operation], setting: Setting) -> Verdict:
 
 
 def check_final_sum(operations: Sequence[Operation], setting: Setting) -> Verdict:
-    """Check that each final read returns the acknowledged additions, plus any of those with an unknown outcome."""
+    """Check that each final read of a counter returns the sum of all acknowledged additions.
+
+    An addition with an unknown outcome may or may not be included in the sum.
+    """
     adds, reads = _adds(operations), _reads(operations)
     if setting.final:
         perhaps_final = surely_final = setting.final
@@ -110,11 +117,13 @@ def _require_integer(value: object, where: object) -> None:
 
 
 def _unmarked_final(operations: Sequence[Operation]) -> tuple[set[Operation], set[Operation]]:
-    """Return the reads of a whole run that may be final, and those that must be. A log does not print ``:final?``.
+    """Infer which reads of a finished run are its final reads, when the history has no ``:final?`` flags, as in a log.
 
-    A run waits for all other operations to end, and then does its final reads. So the operation that starts last is
-    one of them, and so is any that is still running then. The last read of another process may be one as well, or that
-    process made no final read, and this is an ordinary one that may be stale.
+    Return two sets: the reads that may be final, and the reads that are certainly final.
+
+    A run waits for all other operations to end, and then makes its final reads. So the operation that starts last is
+    certainly a final read, and so is any read that overlaps with it. The last read of another process is only possibly
+    final: that process may have made no final read, and an ordinary read may be stale.
     """
     adds = [each for each in operations if each.action == "add"]
     adds_end = max((each.invoked if each.outcome == "unknown" else each.completed for each in adds), default=-1)
@@ -124,7 +133,10 @@ def _unmarked_final(operations: Sequence[Operation]) -> tuple[set[Operation], se
 
 
 def _sum_before(amounts: Iterable[tuple[float, int]]) -> Callable[[float], int]:
-    """Given amounts at positions of the history, return the function that sums those before a position."""
+    """Return a function that gives the sum of all amounts before a position in the history.
+
+    ``amounts`` has pairs of a position and an amount.
+    """
     ordered = sorted(amounts)
     positions = [position for position, _ in ordered]
     sums = [0, *accumulate(amount for _, amount in ordered)]
@@ -132,7 +144,7 @@ def _sum_before(amounts: Iterable[tuple[float, int]]) -> Callable[[float], int]:
 
 
 def _merged(ranges: list[tuple[int, int]]) -> list[tuple[int, int]]:
-    """Return these ranges of integers in order, with those joined that overlap or touch."""
+    """Sort inclusive ranges of integers, and merge the ranges that overlap or are adjacent."""
     merged: list[tuple[int, int]] = []
     for low, high in sorted(ranges):
         if merged and low <= merged[-1][1] + 1:

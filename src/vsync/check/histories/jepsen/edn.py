@@ -63,11 +63,11 @@ _DISCARD: Final = "#_"
 _METADATA: Final = "^"
 _OPERATION_TAGS: Final = ("#jepsen.history.Op", "#knossos.op.Op")
 _SYNTAX: Final = object()
-"""Stands for the value of a token that the parser has to look at, such as a bracket."""
+"""A sentinel in the cache of token values. It stands for a token that is syntax and not a value, such as a bracket."""
 
 
 class Keyword(str):
-    """A keyword. Its text begins with the colon, but it equals no other text."""
+    """An EDN keyword, such as ``:read``. Its text includes the colon, and it never equals a plain string."""
 
     __slots__ = ()
     __hash__ = str.__hash__
@@ -81,7 +81,7 @@ class Keyword(str):
 
 
 class CutOff(ValueError):
-    """The text ends in the middle of its last line. Everything before that line has been read."""
+    """Raised if the input ends in the middle of its last line. Everything before that line has been read."""
 
 
 @lru_cache(1000)
@@ -91,18 +91,23 @@ def keyword(name: str) -> Keyword:
 
 
 class Parser:
-    """Parses any number of texts, and remembers the values of the tokens that they share."""
+    """An EDN parser. It can parse many texts, and caches the values of tokens between them."""
 
     def __init__(self) -> None:
         self._values = _Values()
 
     def forms(self, blocks: Iterable[str], *, unwrap: bool, line: int = 1) -> Iterator[tuple[int, Any]]:
-        """Yield each value with the line in which it begins; with ``unwrap``, the values in outermost vectors.
+        """Parse an EDN text, and yield each top-level value as (number of its first line, value).
 
-        ``line`` is the number of the first line. Raises ``CutOff``, or another ``ValueError`` that names the line.
+        ``blocks`` are the successive chunks of the text, and ``line`` is the number of its first line. With ``unwrap``,
+        the elements of a top-level vector or list are yielded one by one, in place of the collection.
+
+        Raises ``CutOff`` if the last line is incomplete. Any other syntax error raises a ``ValueError`` that names the
+        line.
         """
         values = self._values
-        # The innermost unfinished value: its bracket or prefix, and what has followed that. Outside of all, it is "".
+        # `opening` is the bracket or prefix of the innermost unfinished value, or "" at the top level. `items` has the
+        # values that have followed it.
         opening, items = "", list[Any]()
         enclosing: list[tuple[str, list[Any]]] = []
         wrapper, first_line = "", line
@@ -142,7 +147,7 @@ class Parser:
                         opening, items = token, []
                         continue
                     items.append(value)
-                    # A value may complete the prefixes before it, or be an outermost one.
+                    # Apply the prefixes (such as tags) that were waiting for this value. Yield a top-level value.
                     while items and opening not in _CLOSING:
                         if not opening:
                             yield first_line, items.pop()
@@ -163,7 +168,10 @@ class Parser:
 
 
 def _tokens(blocks: Iterable[str]) -> Iterator[tuple[list[str], bool]]:
-    """Yield the tokens of each block. A token that touches the end of the text comes alone, and is marked as last."""
+    """Split a text that arrives in chunks into tokens, and yield (tokens, is_last) for each chunk.
+
+    A token that reaches the very end of the text may be truncated. It is yielded alone, with ``is_last`` true.
+    """
     rest = ""
     for block in blocks:
         if len(rest) > LINE_BYTES_MAX:
@@ -302,7 +310,7 @@ def _prefixed(prefix: str, value: Any) -> Any:
 
 def _qualified(key: Any, namespace: str) -> Any:
     """Return a key of a namespaced map in its long form: ``#:a{:b 1, :c/d 2, :_/e 3}`` has :a/b, :c/d and :e."""
-    is_symbol = getattr(key, "kind", None) == "symbol"  # as `hashable` has wrapped it
+    is_symbol = getattr(key, "kind", None) == "symbol"  # `hashable` has wrapped a symbol in an object with a `kind`
     if not is_symbol and type(key) is not Keyword:
         return key
     name = key.value if is_symbol else key[1:]

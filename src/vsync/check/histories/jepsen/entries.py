@@ -1,6 +1,6 @@
 """Streams the entries of a history from EDN, from JSON, or from the lines of ``history.txt`` and ``jepsen.log``.
 
-The content tells the format, not the name. EDN and JSON may have their entries one after the other, or in one vector.
+The format is recognized by the content. EDN and JSON may have their entries one after the other, or in one vector.
 """
 
 from __future__ import annotations
@@ -45,9 +45,11 @@ _COLOR: Final = re.compile(r"\x1b\[[\d;]*m")
 
 
 class Entry(NamedTuple):
-    """The start or the end of an operation. The names have no colon, and an absent value is ``MISSING``.
+    """One entry of a Jepsen history: the start or the end of an operation.
 
-    ``is_final`` is None in a log, which does not print that mark.
+    ``process``, ``type`` and ``function`` are given without the colon of a keyword. ``value`` is ``MISSING`` if the
+    entry has none. ``is_final`` is the flag ``:final?``. It is None for an entry from a log, because logs do not print
+    that flag.
     """
 
     line: int
@@ -61,11 +63,15 @@ class Entry(NamedTuple):
 
 
 class Unfinished(Exception):
-    """A log has the start of a run, but not its end. All of its entries have been read."""
+    """Raised after the last entry of a log that shows the start of a Jepsen run, but not the end of that run."""
 
 
 def entries_in(path: Path) -> Iterator[Entry]:
-    """Yield the entries of the clients. Raises ``CutOff``, ``Unfinished``, or a ``ValueError`` that names the line."""
+    """Yield the entries of a Jepsen history file, except those of the nemesis (the process that injects faults).
+
+    After the last complete entry, this raises ``CutOff`` if the file is truncated, or ``Unfinished`` if it is the log
+    of a run that has not ended. A malformed entry raises a ``ValueError`` that names the line.
+    """
     with _text_of(path) as file:
         start = file.read(_BLOCK_CHARACTERS)
     if start.strip() in ("", "[]", "()") and len(start) < _BLOCK_CHARACTERS:
@@ -86,7 +92,7 @@ def entries_in(path: Path) -> Iterator[Entry]:
 
 
 def count_entries(path: Path) -> int:
-    """Return how many entries of clients a file of a run has, as far as it can be read."""
+    """Count the clients' entries in a history or log file. If the file is damaged, count those before the damage."""
     count = 0
     problems: tuple[type[Exception], ...] = (CutOff, Unfinished, ValueError, InputError, *unreadable())
     with contextlib.suppress(*problems):
@@ -136,7 +142,10 @@ def _is_transaction(value: Any) -> bool:
 
 
 def _json_objects(blocks: Iterator[str]) -> Iterator[tuple[int, Any]]:
-    """Yield the values, or those in the outermost array, each with the line in which it begins."""
+    """Parse JSON that arrives in chunks, and yield each top-level value as (number of its first line, value).
+
+    The elements of a top-level array are yielded one by one, in place of the array.
+    """
     decoder = json.JSONDecoder(object_pairs_hook=_json_object)
     text, place, line, is_in_array = "", 0, 1, False
     while True:
@@ -189,7 +198,9 @@ def _json_object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
 
 
 def _lines_of_json_log(records: Iterable[tuple[int, Any]]) -> Iterator[tuple[int, str]]:
-    """Yield the ordinary lines for a log that Jepsen has written with ``--logging-json``."""
+    """Convert the records of a log that Jepsen wrote with ``--logging-json`` into numbered lines of a plain-text
+    log.
+    """
     for number, record in records:
         if type(record) is dict:
             yield number, f"{record.get('logger_name')}: {record.get('message')}".partition("\n")[0] + "\n"
@@ -206,9 +217,10 @@ def _lines(file: TextIO) -> Iterator[tuple[int, str]]:
 
 
 def _prefix_of_operations(path: Path) -> re.Pattern[str]:
-    """Return the pattern of what stands before an operation in a log.
+    """Return the regular expression that matches the text before an operation in the lines of this log.
 
-    If Jepsen's own logger has written operations, only those count, because a client may log the same ones again.
+    If Jepsen's own logger has written operations, the expression matches only that logger's lines, because a client may
+    log the same operations again.
     """
     with _text_of(path) as file:
         has_logger = any(_LOGGED_OPERATION.search(line) for _, line in _lines(file))
@@ -219,7 +231,7 @@ def _from_log(lines: Iterable[tuple[int, str]], prefix: re.Pattern[str]) -> Iter
     parser, has_entries, is_running, is_complete, next_run = Parser(), False, False, False, 0
     for number, line in lines:
         if found := prefix.search(line):
-            if next_run:  # it begins with an empty database, which would look like a loss
+            if next_run:  # a second run begins with an empty database, which would look like lost data
                 raise ValueError(f"line {next_run} starts a second run: check the folders of the runs instead")
             if not line.endswith("\n"):
                 raise CutOff(f"line {number} is cut off")
@@ -230,7 +242,7 @@ def _from_log(lines: Iterable[tuple[int, str]], prefix: re.Pattern[str]) -> Iter
             if is_running and has_entries:
                 next_run = number
         elif has_entries and not (is_complete or next_run or line.endswith("\n") or line.isspace()):
-            raise CutOff(f"line {number} is cut off")  # before it showed whether it has an operation
+            raise CutOff(f"line {number} is cut off")  # the lost rest of the line may have had an operation
     if is_running and not next_run:
         raise Unfinished
     if not has_entries:
@@ -238,7 +250,7 @@ def _from_log(lines: Iterable[tuple[int, str]], prefix: re.Pattern[str]) -> Iter
 
 
 def _from_line(number: int, text: str, parser: Parser) -> Entry:
-    columns = text.split("\t")[:4]  # a fifth has the error, which need not be EDN
+    columns = text.split("\t")[:4]  # a fifth column has the error, which need not be EDN
     row: list[Any] = []
     try:
         for _, value in parser.forms([" ".join(columns)], unwrap=False, line=number):

@@ -29,10 +29,10 @@ class JepsenHistory:
     Attributes:
         lines: The line at which each operation starts, in the order of the starts.
         final: The operations that are marked with ``:final?``.
-        shows_final: Whether the format of the file would show that mark.
+        shows_final: Whether the file's format includes the flag ``:final?``. Logs do not.
         may_have_keys: Whether the values were taken as they are, although each of them could be ``[key value]``.
         entries: How many entries of clients the file has.
-        cut_off: A phrase that says how the history is known to have lost its end, if it is.
+        cut_off: If the history is known to be truncated, a phrase that says how we know. Otherwise it is empty.
         is_finished: False if the history is cut off, or is the log of a run that was aborted or is still going on.
     """
 
@@ -50,7 +50,7 @@ def read_jepsen(path: Path, run: Run | None = None, *, expects_keys: bool = Fals
 
     Args:
         path: The file.
-        run: What the files beside it say.
+        run: What the other files in the run's folder, such as ``results.edn``, say about the run.
         expects_keys: Whether to take the values as ``[key value]`` if all of them have that form.
 
     Raises:
@@ -74,7 +74,11 @@ def read_jepsen(path: Path, run: Run | None = None, *, expects_keys: bool = Fals
 
 
 def _loss_shown_by(run: Run, history: JepsenHistory) -> str:
-    """Return a phrase if another file of the run has more. A file that is cut at the end of a line looks whole."""
+    """Detect a truncated history by comparing it with the other files of its run.
+
+    Return a phrase for the report if another file has more entries or operations, and otherwise an empty text. The
+    comparison is needed because a file that is cut at the end of a line looks complete.
+    """
     for copy in run.copies:
         if (entries := count_entries(copy)) > history.entries:
             return f"the history is cut off: it has {history.entries:,} of the {entries:,} entries in {copy.name}"
@@ -85,7 +89,10 @@ def _loss_shown_by(run: Run, history: JepsenHistory) -> str:
 
 
 def _paired(path: Path) -> JepsenHistory:
-    """Return operations whose argument and result are still the values of their two entries."""
+    """Read a history file, and pair each ``:invoke`` entry with the entry that ends it.
+
+    The argument and the result of each operation are still the raw ``:value`` fields of these two entries.
+    """
     history, owner = JepsenHistory(), History()
     running: dict[str, Operation] = {}
     try:
@@ -101,7 +108,7 @@ def _paired(path: Path) -> JepsenHistory:
                 history.lines[operation] = entry.line
             elif entry.type != "invoke" and operation:
                 _end(operation, entry, position)
-            elif entry.type != "info":  # without an invocation, that is only a remark, as those of a nemesis are
+            elif entry.type != "info":  # an :info without an invocation is only a remark, like those of a nemesis
                 problem = f"process {entry.process} must invoke and end its operations in turn: is an entry missing?"
                 raise ValueError(f"line {entry.line}: {problem}")
             if entry.is_final and operation:
@@ -152,9 +159,10 @@ def _seconds(entry: Entry) -> float:
 
 
 def _shows_a_key(operation: Operation) -> bool:
-    """Return whether an operation shows that the values are ``[key value]``.
+    """Return whether an operation proves that the history's values are pairs ``[key value]``.
 
-    Jepsen prints that like any other vector. Only a function without an argument gives it away, as in ``read [0 nil]``.
+    Jepsen prints such a pair like any other vector. So only a function that takes no argument is proof, as in ``read [0
+    nil]``.
     """
     is_bare = operation.action in _WITH_RESULT or operation.action in _WITH_NEITHER
     return is_bare and _is_pair(operation.argument) and operation.argument[1] is None
@@ -177,7 +185,10 @@ def _is_pair(value: Any) -> bool:
 
 
 def _split_keys(history: JepsenHistory) -> None:
-    """Take the key out of each value. Raises ValueError for a value that is not ``[key value]``."""
+    """Split each value ``[key value]`` of the history, and store the key in the operation's ``key``.
+
+    Raises ValueError for a value that is not such a pair.
+    """
     for operation, line in history.lines.items():
         if operation.action not in _KNOWN:
             continue
@@ -196,11 +207,16 @@ def _split_keys(history: JepsenHistory) -> None:
 
 
 def _keep_what_counts(operation: Operation) -> None:
-    """Turn the values of the two entries into the argument and the result that the models expect."""
+    """Convert an operation's argument and result, in place, from Jepsen's conventions to those of vsync's models.
+
+    In Jepsen, the start and the end of an operation each have a ``:value``. A model expects a read to have only a
+    result, and a write to have only an argument.
+    """
     if operation.action in _WITH_RESULT:
         operation.argument = None
         return
-    # As in Knossos, the completion has the last word: a client may choose the value only while it runs.
+    # As in Knossos, the value at the end overrides the value at the start, because a client may choose the value only
+    # while the operation runs.
     if operation.result is not None:
         operation.argument = operation.result
     operation.result = None

@@ -15,7 +15,10 @@ from vsync.check.histories.verdict import Verdict
 
 
 def check_at_least_once(operations: Sequence[Operation], setting: Setting) -> Verdict:
-    """Check that each acknowledged element is dequeued, and none that nobody tried to enqueue. Duplicates are legal."""
+    """Check that every acknowledged element is dequeued, and that no element is dequeued that nobody tried to enqueue.
+
+    An element may be dequeued more than once.
+    """
     attempted = {hashable(each.argument) for each in operations if each.action == "enqueue"}
     taken = [(element, each) for each in succeeded(operations, "dequeue", "drain") for element in _taken_by(each)]
     if unexpected := [(element, each) for element, each in taken if hashable(element) not in attempted]:
@@ -63,9 +66,9 @@ def check_at_most_once(operations: Sequence[Operation], setting: Setting) -> Ver
 
 
 def as_dequeues(drain: Operation) -> Iterator[Operation]:
-    """Yield a dequeue for each element of a drain, and a last one that finds the queue empty.
+    """Translate a ``drain`` into one dequeue for each of its elements, and a last dequeue that finds the queue empty.
 
-    The drain is not atomic, so other operations may take effect between these.
+    A drain is not atomic, so other operations may take effect between these dequeues.
     """
     if drain.outcome == "unknown":
         raise ValueError(f"nobody knows which elements this has taken: {drain}")

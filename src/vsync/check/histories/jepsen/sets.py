@@ -1,4 +1,4 @@
-"""Checks sets, to which clients add elements, and which they read whole."""
+"""Checks the workloads in which clients add elements to a set, and read the whole set."""
 
 from __future__ import annotations
 
@@ -12,11 +12,14 @@ from vsync.check.histories.verdict import Verdict
 
 _ADDING: Final = ("add", "broadcast")
 _STALE_SECONDS_MIN: Final = 0.001
-"""Jepsen measures staleness in whole milliseconds, so it accepts less than one."""
+"""A read counts as stale only if it is late by at least this much, because Jepsen measures in whole milliseconds."""
 
 
 def check_final_read(operations: Sequence[Operation], setting: Setting) -> Verdict:
-    """Check that the read which ends last has every acknowledged element, and none that nobody tried to add."""
+    """Check that the final read of a set has every acknowledged element, and no element that nobody tried to add.
+
+    The final read is the successful read that ends last.
+    """
     read = max(succeeded(operations, "read"), key=lambda each: each.completed, default=None)
     if read is None or read.result is None:
         return setting.undecided("the set was never read")
@@ -37,9 +40,10 @@ def check_final_read(operations: Sequence[Operation], setting: Setting) -> Verdi
 
 
 def check_eventually_visible(operations: Sequence[Operation], setting: Setting) -> Verdict:
-    """Check that the read which starts last has each element that was acknowledged or read before.
+    """Check that the last read of a set has every element that was acknowledged or read before that read started.
 
-    Earlier reads may lack it. So in a history that ends early, a missing element may be only late.
+    The last read is the successful read that starts last. Earlier reads may be stale. So a history that ends early is
+    undecided, because a missing element might still have appeared.
     """
     if not setting.is_finished:
         return setting.undecided(f"{UNFINISHED}, so its last read need not be the final one")
@@ -93,7 +97,11 @@ def _elements(read: Operation) -> set[Hashable]:
 
 
 def _first_evidence(adds: dict[Hashable, Operation], reads: Sequence[Operation]) -> dict[Hashable, Operation]:
-    """Return for each of these elements the first operation whose end shows that it exists: its addition, or a read."""
+    """Return, for each element in ``adds``, the operation that first proved that the element is in the set.
+
+    That operation is the successful add or a read that returns the element, whichever ends first. Elements without such
+    proof are left out.
+    """
     evidence = {element: add for element, add in adds.items() if add.outcome == "ok"}
     unread = {*adds}
     for read in sorted(reads, key=lambda each: each.completed):
@@ -112,7 +120,10 @@ def _known_by(add: Operation, evidence: Operation) -> str:
 
 
 def _holds_if_any_stays(adds: dict[Hashable, Operation], reads: Sequence[Operation], setting: Setting) -> Verdict:
-    """Return the verdict if nothing is lost. It holds only if an element is in the latest read that could have it."""
+    """Return the verdict on a set in which no element was lost: holds, or undecided if the history has no evidence.
+
+    There is evidence if at least one element appears in the latest read that could have returned it.
+    """
     waiting = sorted(adds, key=lambda element: adds[element].invoked, reverse=True)
     for read in reversed(reads):
         visible = []

@@ -15,13 +15,13 @@ UNFINISHED: Final = "the history ends before the run does"
 
 @attrs.frozen(kw_only=True)
 class Setting:
-    """The facts about a run, and the three verdicts on the property that is being checked.
+    """What a workload's checker knows about a run, with methods that build the three kinds of verdict.
 
     Attributes:
-        property: The name of that property.
+        property: The name of the property that is being checked.
         initial: The initial value of a counter.
-        budget: The most steps for one key, where the work is not linear.
-        final: The operations that are marked with ``:final?``.
+        budget: The greatest number of steps for one key, in checks that can take more than linear time.
+        final: The operations that have the flag ``:final?``.
         is_finished: Whether the history reaches the end of the run. If not, the final reads may be missing.
     """
 
@@ -36,7 +36,7 @@ class Setting:
         return Verdict(property=self.property, status="holds")
 
     def undecided(self, reason: str) -> Verdict:
-        """Return the verdict that the history does not tell."""
+        """Return the verdict that the history shows neither that the property holds nor that it is violated."""
         return Verdict(property=self.property, status="undecided", reason=reason)
 
     def violated(self, reason: str, operations: Iterable[Operation]) -> Verdict:
@@ -50,5 +50,7 @@ def succeeded(operations: Sequence[Operation], *actions: str) -> list[Operation]
 
 
 def one_of(count: int, what: str) -> str:
-    """Return the end of a sentence about one fault, which says how many there are of its kind."""
+    """Return a suffix such as " (one of 3 lost elements)" for a message about a fault, or "" if it is the only
+    fault.
+    """
     return f" (one of {count:,} {what})" if count > 1 else ""

@@ -24,7 +24,7 @@ _NAMED_MAX: Final = 5
 
 @attrs.frozen
 class Workload:
-    """A kind of test.
+    """A kind of Jepsen or Maelstrom test, with the consistency that it requires.
 
     Attributes:
         name: Its name for ``--model``.
@@ -32,7 +32,7 @@ class Workload:
         property: The consistency that it checks.
         promise: What that means, as a clause.
         check: Checks the operations of one key. None means linearizability, with the built-in model of the same name.
-        result_key: A key of ``results.edn`` that tells its checker from other checkers of the same functions.
+        result_key: A key in ``results.edn`` that distinguishes this workload from others with the same functions.
     """
 
     name: str
@@ -43,7 +43,10 @@ class Workload:
     result_key: str = ""
 
     def check_each_key(self, operations: Iterable[Operation], setting: Setting) -> Verdict:
-        """Return the first violation in any key, or else the verdict on the first undecided key, if there is one."""
+        """Check the operations of each key separately, and return the worst verdict.
+
+        The worst verdict is the first violation, or else the first undecided verdict. Otherwise the property holds.
+        """
         assert self.check
         undecided = []
         for key, part in by_key(operations).items():
@@ -136,9 +139,9 @@ _OF_MAELSTROM: Final = {
     "g-counter": "pn-counter",
     "pn-counter": "pn-counter",
 }
-"""Maelstrom names the folder of a test after its workload."""
+"""Maps the names of Maelstrom's workloads to ours. Maelstrom names the folder of a test after its workload."""
 WITH_KEYS: Final = "lin-kv"
-"""The name that also says that the values are ``[key value]``."""
+"""The name of Maelstrom's register workload. It implies that the history's values are pairs ``[key value]``."""
 _OTHER_NAMES: Final = {"cas-register": "register", "mutex": "lock", **_OF_MAELSTROM}
 """The names that Knossos and Maelstrom have for the same workloads."""
 
@@ -151,16 +154,19 @@ def workload_named(name: str) -> Workload:
 
 
 def recognize(history: JepsenHistory, run: Run) -> Workload:
-    """Return the workload of a history: by its functions, and among those that share them, by the files of its run.
+    """Guess the workload of a history from the functions (``:f``) of its operations.
+
+    If several workloads have these functions, the test's name and its ``results.edn`` decide. Failing that, the reads
+    at the end of the history decide.
 
     Raises:
-        InputError: The functions are those of no workload.
+        InputError: The functions belong to no workload.
     """
     operations = [*history.lines]
     candidates = _candidates(operations)
     if named := named_by(run, candidates):
         return named
-    # The files do not tell, so go by how such tests end.
+    # The run's files do not identify the workload, so guess from the reads with which such tests end.
     if candidates[0] == "counter" and history.final:
         return WORKLOADS["pn-counter"]
     is_read_once = all(len(reads) == 1 for reads in by_key(succeeded(operations, "read")).values())
@@ -170,9 +176,10 @@ def recognize(history: JepsenHistory, run: Run) -> Workload:
 
 
 def alternative_to(workload: Workload, history: JepsenHistory, run: Run) -> Workload | None:
-    """Return the workload that the history may have just as well as the recognized one, if there is any.
+    """Return another workload that fits the history as well as the guessed ``workload`` does, or None.
 
-    Only the marks of its final reads tell Maelstrom's counter from Jepsen's. A log lacks them, as does half a run.
+    Only counters are ambiguous. Maelstrom's counter differs from Jepsen's only by the flag ``:final?`` on its final
+    reads, and a log or an unfinished history lacks that flag.
     """
     if workload.name != "counter" or named_by(run, ("counter",)) or (history.shows_final and history.is_finished):
         return None
@@ -180,7 +187,7 @@ def alternative_to(workload: Workload, history: JepsenHistory, run: Run) -> Work
 
 
 def named_by(run: Run, candidates: Collection[str]) -> Workload | None:
-    """Return the one of these workloads that the name of the test or the fields of its results show, if any."""
+    """Return the workload among ``candidates`` that the run's test name or ``results.edn`` identifies, or None."""
     if _OF_MAELSTROM.get(run.test) in candidates:
         return WORKLOADS[_OF_MAELSTROM[run.test]]
     return next((each for each in _ALL if each.name in candidates and each.result_key in run.result_keys), None)
@@ -210,14 +217,14 @@ def _candidates(operations: Sequence[Operation]) -> tuple[str, ...]:
 
 
 def no_workload(functions: Collection[str]) -> str:
-    """Return what to tell the user about a history with these functions, which belong to no workload."""
+    """Return the error message for a history whose functions (``:f``) belong to no known workload."""
     if "txn" in functions:
         return NO_TRANSACTIONS
     return f"vsync knows no workload with {named_functions(functions)}: it checks {', '.join(WORKLOADS)}"
 
 
 def named_functions(functions: Collection[str]) -> str:
-    """Return some of these functions as keywords."""
+    """Format the names of functions for a message, as in ``:read, :write``. A long list is shortened."""
     names = [f":{shorten(each)[1:-1]}" for each in sorted(functions)]
     if len(names) > _NAMED_MAX:
         names[_NAMED_MAX:] = ["..."]
