@@ -1,4 +1,8 @@
-"""Draws the run of an application from its steps alone. Each of their sentences says what is to be drawn for it."""
+"""Draws the run of an application from its narrated steps, without a trace.
+
+A narrated step (`ToldStep`) has the sentences that `vsync replay` prints. Each sentence lists the events to draw for
+it.
+"""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -28,7 +32,7 @@ from vsync.traces.format import (
 from vsync.traces.record import Record
 
 STORED_STEPS_MAX: Final = 5000
-"""A header has no more than so many steps: those around a divergence, or else the last."""
+"""The greatest number of narrated steps that are stored in the header of a trace."""
 
 _KINDS: Final[dict[str, Any]] = {each.kind: each for each in (Installed, Left, Crashed, Multicasted, Delivered, Marked)}
 
@@ -36,9 +40,12 @@ _KINDS: Final[dict[str, Any]] = {each.kind: each for each in (Installed, Left, C
 def model_of_steps(
     steps: Sequence[ToldStep], *, with_addresses: bool = False, divergence: Divergence | None = None
 ) -> Model:
-    """Returns a model that has no more than the steps. So it has bodies only if they do. A divergence is marked.
+    """Builds the `Model` for drawing a run from its narrated steps alone, without a trace.
 
-    A name has one colour, so calls that read the same are told apart by the steps in which they are made.
+    The picture shows message bodies only if the steps include them. If a `divergence` is given, the events of its steps
+    are highlighted.
+
+    A message's colour depends on its name. So if several calls have the same label, each gets its step number appended.
     """
     first_steps: dict[str, int] = {}
     blamed, marked = dict(divergence.steps if divergence else ()), list[int]()
@@ -61,7 +68,11 @@ def model_of_steps(
 
 
 def as_stored(steps: Sequence[ToldStep], divergence: Divergence | None = None) -> list[dict[str, Any]]:
-    """Returns steps for the header of a trace. Messages get numbers, since an identifier may be a hash of a body."""
+    """Converts narrated steps to JSON data for the header of a trace.
+
+    A long run is cut to `STORED_STEPS_MAX` steps: those around the `divergence`, or else the last ones. Message
+    identifiers are replaced by numbers, since an identifier may be a hash of the message's body.
+    """
     numbers: dict[str, int] = {}
 
     def numbered(line: dict[str, Any]) -> dict[str, Any]:
@@ -77,7 +88,9 @@ def as_stored(steps: Sequence[ToldStep], divergence: Divergence | None = None) -
 
 
 def stored_steps(header: Header) -> list[ToldStep]:
-    """Returns the steps in a header, if it has any that this version can read and draw."""
+    """Returns the narrated steps that are stored in a trace's header, or an empty list if it has none that can be
+    drawn.
+    """
     try:
         model_of_steps(steps := msgspec.convert(header.configuration[TIMELINE], list[ToldStep]))
     except (LookupError, TypeError, msgspec.ValidationError):

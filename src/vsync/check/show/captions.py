@@ -1,4 +1,4 @@
-"""The words of a picture: a short label for each mark of the history, and a caption for each step.
+"""The words of a picture: a short label for each event in the space-time diagram, and a caption for each step.
 
 The sentences for service events are those of `vsync.check.narration`.
 """
@@ -33,7 +33,7 @@ T = TypeVar("T")
 
 
 def label_of(mark: Mark, model: Model) -> str:
-    """Returns the few words that stand beside a mark of the history."""
+    """Returns the short label that stands beside an event or a note in the space-time diagram."""
     match mark:
         case Multicasted():
             kind = "" if mark.primitive == CBCAST or model.names.by_node else mark.primitive
@@ -45,7 +45,7 @@ def label_of(mark: Mark, model: Model) -> str:
         case ToldSafe():
             return f"{mark.message} stable"
         case Stated():
-            return f"state {mark.state}" if len(mark.state) < 16 else "state"  # a digest tells the eye nothing
+            return f"state {mark.state}" if len(mark.state) < 16 else "state"  # a long state is a digest
         case Stopped():
             return "stops"
         case Left():
@@ -63,7 +63,7 @@ def label_of(mark: Mark, model: Model) -> str:
 
 
 def sentence_of(mark: Mark, model: Model) -> Sentence:
-    """Returns all that there is to say about a mark."""
+    """Returns the full sentence that describes an event or a note, for a caption or a tooltip."""
     match mark:
         case Delivered() if not model.knows_packets:
             return narration.sentence_of(mark)
@@ -83,7 +83,7 @@ def caption_of(step: Step, model: Model) -> str:
 
 
 def sentences_in(step: Step, model: Model) -> Iterator[Sentence | str]:
-    """Yields a sentence for all that is drawn in a step. What several processes do alike shares one."""
+    """Yields the sentences that describe a step. If several processes do the same thing, they share one sentence."""
     parts: Iterable[Mark | str]
     if model.knows_packets:
         parts = with_packets_told(step.items, {item.message for item in step.items if isinstance(item, Multicasted)})
@@ -96,9 +96,10 @@ def sentences_in(step: Step, model: Model) -> Iterator[Sentence | str]:
 
 
 def with_packets_told(items: Iterable[T | Note | Packet | Sending], multicast: Collection[str]) -> Iterator[T | str]:
-    """Yields what happens in a step, with sentences in place of its notes and packets. What it sends comes last.
+    """Yields the items of a step, with each note and packet replaced by a sentence. Other items pass through unchanged.
 
-    That the messages which the step has `multicast` are sent goes without saying.
+    The sentences about packets being sent come last. `multicast` has the messages that are multicast in this step. The
+    sending of their packets is obvious, and gets no sentence.
     """
     receivers: defaultdict[tuple[str, str], dict[str, None]] = defaultdict(dict)
     for item in items:
@@ -128,7 +129,10 @@ def _with_details(sentence: Sentence, details: tuple[str, ...]) -> Sentence:
 
 
 def row_of(state: ProcessState, model: Model) -> list[str]:
-    """Returns what a card shows as a row of a table: the process, its view, deliveries, waiting messages, and more."""
+    """Returns the state of a process as a row of text, for the table that has the same information as the cards.
+
+    The columns are the name, the view, the delivered messages, the held-back messages, and any further facts.
+    """
     inside, earlier = state.inside, state.deliveries - len(state.delivered)
     delivered = ", ".join((f"{earlier} earlier", *state.delivered) if earlier else state.delivered)
     if not (model.knows_packets or state.facts or state.is_flushing):  # as in most steps of a long run

@@ -30,28 +30,31 @@ LINE: Final = 18
 INDENT: Final = 96
 """Where the content of a row begins, to the right of its caption."""
 COUNT_WIDTH: Final = 32
-"""The least room that the count of earlier deliveries takes."""
+"""The width in pixels that is reserved for the count of earlier deliveries, such as "12 +"."""
 WAITING_MAX: Final = 3
 FACTS_MAX: Final = 8
 
 
 FLUSH_HEIGHT: Final = HEADER + 4 * ROW + 6
-"""The height that a card needs in a flush: for its deliveries, the copies that it keeps, and both rounds."""
+"""The height of a card during a flush, with rows for deliveries, retained copies and the flush's two rounds."""
 
 
 Content = tuple[str, int]
-"""The rows of a card, relative to its top left corner, and the height that the card needs."""
+"""The SVG of a card's rows, relative to the card's top left corner, and the height that the card needs."""
 
 
 class Chip(Struct, frozen=True):
-    """A small labelled shape, relative to the top left corner of its row."""
+    """A small labelled shape in a row of a card, such as the name of a message: its SVG, and its width in pixels."""
 
     svg: str
     width: int
 
 
 def frame(state: ProcessState, model: Model, width: int, height: int) -> str:
-    """Returns a card without its rows. It has the same height throughout a run, so that nothing jumps."""
+    """Returns the SVG of a card's border and heading, with the name and the view of the process.
+
+    The caller passes the same `height` at every step of a run, so that the layout does not jump.
+    """
     kind = "card flushing" if state.is_flushing else "card"
     if state.is_gone:
         kind = "card ended"
@@ -76,7 +79,7 @@ def frame(state: ProcessState, model: Model, width: int, height: int) -> str:
             text_at(right, 26, view, "end bold bad"),
         )
     elif state.is_flushing:
-        is_numbered = state.inside.flushes_for and not state.inside.is_site_view  # beside the group's, it would confuse
+        is_numbered = state.inside.flushes_for and not state.inside.is_site_view  # a site view's number may differ
         flushing = f"flushing for view {state.inside.flushes_for}" if is_numbered else "flushing"
         if state.inside.suspects:  # a row for that would make every card of the run higher
             flushing = f"flushing; suspects {', '.join(state.inside.suspects)}"
@@ -88,13 +91,19 @@ def frame(state: ProcessState, model: Model, width: int, height: int) -> str:
 
 
 def frame_key(state: ProcessState) -> object:
-    """Returns the part of a state on which its `frame` depends."""
+    """Returns the fields of `state` on which the card's `frame` depends, so that an unchanged frame need not be
+    redrawn.
+    """
     inside, has_facts = state.inside, bool(state.facts or state.inside.facts)
     return state.name, state.status, state.install, state.is_flushing, inside.flushes_for, inside.suspects, has_facts
 
 
 def content_of(model: Model, width: int, state: ProcessState, host: str | None) -> Content:
-    """Returns the rows of a card. They depend neither on the name of the process nor on its view."""
+    """Returns the SVG of the rows below a card's heading, and the height that the card needs.
+
+    The result depends neither on the name of the process nor on its view, so several cards can share it. `host` names
+    the process whose computer this process shares, if any.
+    """
     rows, inside = _Rows(model, width), state.inside
     if host:
         rows.fact("runs on", f"{host}'s computer")
@@ -116,7 +125,9 @@ def content_of(model: Model, width: int, state: ProcessState, host: str | None) 
 
 
 def view_text(state: ProcessState, model: Model) -> str:
-    """Returns the view of a process in words, or why it has none."""
+    """Returns the text for a card's heading: the process's view, as in "view 2: p, q", or its status if it has no
+    view.
+    """
     if state.status != "member" or state.install is None:
         if state.status or state.facts or state.inside.facts or model.is_selection:
             return state.status
@@ -138,7 +149,7 @@ class _Rows:
     def fact(self, name: str, value: str, lines_max: int = 2) -> None:
         indent = max(INDENT, PADDING + width_of(name := cut(name, self._width // 2, SMALL), SMALL) + 8)
         self._caption(name)
-        if value.isdecimal() and len(value) < 7:  # a number is what one reads from afar
+        if value.isdecimal() and len(value) < 7:  # a short number is drawn large, to be legible from afar
             self.parts.append(text_at(indent, self.y + 21, value, "huge bold"))
             self.y += ROW
             return
@@ -161,7 +172,7 @@ class _Rows:
                 self.parts.append(text_at(PADDING, self.y + 14, line, classes))
                 self.y += LINE + 2
             return
-        # As many of the last ones as fit, after a count of the others.
+        # Show as many of the latest deliveries as fit, after a count of the earlier ones.
         lines_max = 1 if self._is_crowded or state.inside.rounds else 3 if state.deliveries <= 3 else 2
         chips: list[Chip] = []
         room = lines_max * (self._room + 4) - (COUNT_WIDTH if state.deliveries > len(state.delivered) else 0)
@@ -241,7 +252,9 @@ class _Rows:
 # Each step draws the last deliveries again. The result must depend on the arguments alone, and not on the model.
 @lru_cache(maxsize=1024)
 def _message(name: str, colour: int, room: int, is_delivered: bool) -> Chip:
-    """Returns the name of a message: with a check mark if it is delivered, and in a dashed outline if it waits."""
+    """Returns the chip for a message on a card: with a check mark if delivered, or with a dashed outline if held
+    back.
+    """
     left, shape = (18, f"t{colour}") if is_delivered else (7, f"paper s{colour} outlined dashed")
     text = cut(name, room - left - 6, NORMAL, bold=True)
     width = left + width_of(text, NORMAL, bold=True) + 6
@@ -260,7 +273,9 @@ def _words(text: str, classes: str = "small muted") -> Chip:
 
 
 def _answer(name: str, has_come: bool) -> Chip:
-    """Returns a name with a check mark if its answer has come, and with a question mark if not."""
+    """Returns the chip for a process whose answer is awaited: with a check mark if it has come, or else a question
+    mark.
+    """
     width = width_of(name, SMALL, bold=True) + 25
     shape = f'<rect class="{"ink" if has_come else "plain dashed"}" width="{width}" height="22" rx="5"/>'
     if has_come:

@@ -22,10 +22,10 @@ class Flush:
 
 
 def flushes_in(lines: Iterable[object]) -> list[Flush]:
-    """Returns the flushes of a trace, in the order in which they begin.
+    """Returns the intervals in which each process of a trace was flushing, in the order in which they begin.
 
-    When a site flushes, so does each of its processes, in each of its groups. That ends when the site installs its next
-    view, even if the views of those groups stay as they are.
+    When a site flushes, so does each of its processes, in each of its groups. These flushes end when the site installs
+    its next view, even if the views of those groups do not change.
     """
     found: list[Flush] = []
     memberships: defaultdict[str, dict[tuple[str, str], None]] = defaultdict(dict)  # by process, and also by site
@@ -51,5 +51,5 @@ def flushes_in(lines: Iterable[object]) -> list[Flush]:
 
 
 def _concerns(event: Installed | Left | Crashed, process: str, group: str) -> bool:
-    """Says whether an event of a process, or of its site, ends its flush in a group."""
+    """Returns whether `event`, which happened at `process` or at its site, ends that process's flush in `group`."""
     return isinstance(event, Crashed) or event.process != process or event.group == group

@@ -1,11 +1,16 @@
 """The history: a space-time diagram with a line for each process, and time running to the right.
 
-A packet is a straight arrow from its sending to its arrival, and a view is a cut across the lines of its members. Each
-thing stands as far to the left as it can: after the step before, after the sending of its packet, and where its label
-meets no other. Since the result is a list of shapes with their extents, any window of a long run can be cut out of it.
+A packet is a straight arrow from its sending to its arrival. A view is a *cut*: a thick line across the lines of its
+members. Everything stands as far to the left as it can: after the previous step, after the sending of its packet, and
+where its label overlaps no other label. The result is a list of shapes with their extents, so any horizontal range (a
+*window*) of a long run can be drawn alone.
 
-A packet is named where it is sent, once for all its receivers. The voting on a view is one mark at its result, unless
-it comes to none, or the run has no multicast that could be its subject.
+A packet is labelled where it is sent, once for all its receivers. The packets of the voting on a view are *folded* into
+one symbol, "view agreed". They are drawn separately only if the voting has no result, or if the run has no multicast,
+so that the voting itself is of interest.
+
+All positions are in pixels. A *seat* is the index of a process's line. A *side* of a line is -1 for above and 1 for
+below.
 """
 
 import re
@@ -25,29 +30,29 @@ from vsync.check.show.steps import Exclusion, Item, Sending, Step, process_of
 from vsync.traces.format import Crashed, Delivered, Installed, JoinAsked, Left, Marked, Multicasted, Stated, ToldSafe
 
 TOP: Final = 50
-"""The height of the first line. Above it are its labels, and those of the views."""
+"""The y position of the first process's line. Above it are that line's labels, and the labels of the views."""
 BOTTOM: Final = 28
 LEFT: Final = 13
 STEP: Final = 22
-"""The least distance from one step to the next, if the history is not stretched."""
+"""The least horizontal distance between two steps, before stretching."""
 NEXT: Final = 17
-"""The distance between two things that happen at one process."""
+"""The least horizontal distance between two events on one process's line."""
 SLANT: Final = 44
-"""The least horizontal length of an arrow between neighbours, if the history is not stretched."""
+"""The least horizontal length of an arrow between neighbouring lines, before stretching."""
 PITCH_MIN, PITCH_MAX = 52, 150
-"""The distance between two lines."""
+"""The bounds on the vertical distance between the lines of two processes."""
 STRETCH_MIN, STRETCH_MAX = 0.2, 4.5
 FITTED_STEPS_MAX: Final = 80
 FITTED_WIDTH_MAX: Final = 1100
 """A history that can be made as narrow as this is shown whole, scaled down if it is wider than the stage."""
 LABEL_WIDTH: Final = 200
 CALL_WIDTH: Final = 560
-"""The labels of an application are its calls, with their arguments."""
+"""The greatest width of a label in the run of an application, whose labels are calls with their arguments."""
 OVERHANG: Final = 50
 """How far the lines run on after the last step. The messages that are still in flight end there."""
 AGREED: Final = "view agreed"
 _OF_A_FLUSH: Final = re.compile(r" for (site )?view \d+|: empty$")
-"""What the history shows without words: the view to which a flush leads, and that a packet brings no message."""
+"""Matches the parts of a flush packet's label that the diagram omits: the next view's number, and ": empty"."""
 _ENDS: Final = (Crashed, Exclusion)
 _LABELLED: Final = (Note, Multicasted, Delivered, ToldSafe, Stated, Left, Crashed, JoinAsked, Marked)
 _LOOSE_SHAPES_MAX: Final = 2000
@@ -55,9 +60,10 @@ _BUSY_NOWHERE: Final[Collection[int]] = ()
 
 
 def history_of(model: Model, shown: Collection[int] | None = None, height: int = 240) -> "History":
-    """Returns the history of a run, about this high. A short one is stretched or compressed to the width of the stage.
+    """Lays out the space-time diagram of a run, with a height of about `height` pixels.
 
-    With `shown`, it has only these steps, and a gap in place of the others.
+    A short diagram is stretched or compressed to the width of the stage. If `shown` is given, only the steps with these
+    indexes are drawn, and a gap replaces the others.
     """
     if len(model.steps if shown is None else shown) <= FITTED_STEPS_MAX:
         best = History(model, shown, height, STRETCH_MIN)
@@ -74,7 +80,7 @@ def history_of(model: Model, shown: Collection[int] | None = None, height: int =
 
 
 class History:
-    """The shapes of a history, in which the distances between steps are multiplied by `stretch`.
+    """The laid-out shapes of a space-time diagram. The distances between its steps are multiplied by `stretch`.
 
     Attributes:
         times: The x position of the end of each step.
@@ -87,10 +93,10 @@ class History:
         self._model, self._seats, self.stretch = model, model.seats, stretch
         self._label_width = CALL_WIDTH if model.names.by_node else LABEL_WIDTH
         self.pitch = max(PITCH_MIN, min(PITCH_MAX, (height - TOP - BOTTOM) // max(1, model.seat_count - 1)))
-        self._ys = [TOP + seat * self.pitch for seat in range(model.seat_count)]  # the height of each line
+        self._ys = [TOP + seat * self.pitch for seat in range(model.seat_count)]  # the y position of each line
         self.height = self._ys[model.seat_count - 1] + BOTTOM
-        self.shapes: list[Shape] = []  # the latest ones
-        self._strips = Strips()  # the others
+        self.shapes: list[Shape] = []  # the shapes that have not yet been moved to `_strips`
+        self._strips = Strips()  # all earlier shapes, compressed
         self.times: list[int] = []
         self.begins: dict[str, int] = {}
         self.margin = 10 + min(110, max((width_of(name, LARGE, bold=True) for name in model.seats), default=0))
@@ -103,12 +109,13 @@ class History:
         self._cuts: defaultdict[Hashable, list[tuple[int, int]]] = defaultdict(list)  # by view: each seat, and its x
         self._taken: defaultdict[int, int] = defaultdict(lambda: -NEXT)  # by seat: the x of its last mark or number
         self._ends: dict[str, int] = {}  # by process: the x of its crash
-        self._last_loss = 0, "", 0, list[str]()  # how many shapes it left; its sender; the line above; its receivers
-        self._calls: set[str] = set()  # those of an application that have been drawn
-        self._state: str | None = None  # the last one that a mark has had
+        # The last lost packet: the length of `shapes` after it, its sender, the seat above its cross, and its receivers
+        self._last_loss = 0, "", 0, list[str]()
+        self._calls: set[str] = set()  # the application's calls whose labels have been drawn
+        self._state: str | None = None  # the state in the last `Stated` event that was drawn
         self._folded, self._results = _votings(model.steps) if model.knows_packets else (set(), {})
         self._occupants: dict[int, str] = {}  # by seat: the process that was last named on its line
-        self._newcomers: dict[int, str] = {}  # by seat: the process that has taken it since
+        self._newcomers: dict[int, str] = {}  # by seat: a new process whose name has yet to be drawn
         left_out = 0
         for self._index, (step, processes) in enumerate(model.changes):
             self._last, self._origins, self._place = {}, {}, model.places[self._index]
@@ -136,18 +143,21 @@ class History:
 
     @property
     def is_fitted(self) -> bool:
-        """Whether all of it is to be in sight at once."""
+        """Whether the diagram is narrow enough to be shown whole, without scrolling."""
         return self.margin + self.width <= FITTED_WIDTH_MAX
 
     def name_of(self, seat: int, name: str) -> str:
-        """Returns the name of a process for the margin to the left of the history."""
+        """Returns the SVG of a process's name, for the margin to the left of its line in the diagram."""
         size, classes = (LARGE, "large bold end") if len(name) < 6 else (SMALL, "small bold end")
         label = cut_among(name, self._seats, self.margin - 8, size)
         text = text_at(self.margin - 6, self._ys[seat] + 6, label, classes)
         return f'<g class="name">{tooltip(name)}{text}</g>'
 
     def window(self, left: int, right: int) -> tuple[str, str]:
-        """Returns what lies between two x positions: the lines and arrows, and the marks and labels on top of them."""
+        """Returns the SVG of the diagram between two x positions, as a lower and an upper layer.
+
+        The lower layer has the lines and arrows. The upper layer has the symbols of the events, and the labels.
+        """
         layers: list[list[str]] = [[] for _ in range(MARKS + 1)]
         rules = "".join(f"M{left} {self._ys[seat]}H{right}" for seat in range(self._model.seat_count))
         layers[LINES].append(f'<path class="rule" d="{rules}"/>')
@@ -167,7 +177,7 @@ class History:
             start = max(start, self._free[-1, 0] + 16)
         elif installs and len(installs) == len(items):  # keep the cut as straight as the order of the steps allows
             start = min(start, self._now + NEXT)
-        if len(installs) > 1:  # they are simultaneous, so none may be pushed on alone by what is on its line
+        if len(installs) > 1:  # the installs are simultaneous, so all move right until each has room
             for seat in (self._seats[install.process] for install in installs):
                 start = max(start, self._free[seat, -1] + 4, self._free[seat, 1] + 4, self._taken[seat] + NEXT)
         if self._place == 0:
@@ -182,7 +192,9 @@ class History:
         self._now = start
 
     def _name_newcomers(self) -> None:
-        """Writes the name of each process that takes over a line, since the margin has room for only one."""
+        """Labels each line that a new process has taken over from an ended one, since the margin has room for only one
+        name.
+        """
         for seat, name in self._newcomers.items():
             x, label, left, right = self._label(seat, None, self._now + NEXT, f"from here: {name}", "bold", ())
             self.shapes.append((MARKS, left, right, f'<g transform="translate({x} {self._ys[seat]})">{label}</g>'))
@@ -201,7 +213,11 @@ class History:
         return (item.packet if isinstance(item, Sending) else item) in self._folded
 
     def _is_silent(self, item: Item | None) -> bool:
-        """Says whether only the caption tells of a note. A stripe is enough where packets need the room."""
+        """Returns whether `item` is a note that appears only in the caption, and is not drawn in the diagram.
+
+        That is so if its label is empty. It is also so for a note about a held-back message if outgoing arrows need the
+        room, because a stripe on the line already shows the wait.
+        """
         if not isinstance(item, Note):
             return False
         return item.label == "" or bool(item.held_back and self._directions(item.process))
@@ -238,7 +254,7 @@ class History:
         overhang = round(OVERHANG * max(1, self.stretch / 2))
         self.end = max(self._now + (overhang if self._sent else NEXT), *self._free.values(), 0) + 4
         self.width = max(self.end, WIDE - self.margin)
-        ahead = Counter[str]()  # by receiver: how many arrows end before it, so that their heads stay apart
+        ahead = Counter[str]()  # by receiver: the arrows in flight so far; each ends earlier, to keep the heads apart
         for packet, x in self._sent.items():
             if packet.fate == "in flight":
                 # A message can be overtaken, which its arrow has to show. For other packets, a short one is clearer.
@@ -260,7 +276,12 @@ class History:
     # -- Packets --------------------------------------------------------------------------------
 
     def _sending(self, packet: Packet, seat: int, x: int, before: Item | None) -> int:
-        """Names a packet where it leaves, no further left than x, unless it has a name there. Returns the next x."""
+        """Records where a packet leaves its sender's line, at `x` or to the right of it, and draws the packet's label
+        there.
+
+        No label is drawn for an acknowledgement, or if an equal label or the multicast's own label is already there.
+        Returns the x position from which the line continues.
+        """
         is_named = not self._model.knows_packets or (
             isinstance(before, Multicasted) and packet.has_message and packet.label.startswith(before.message)
         )
@@ -280,7 +301,9 @@ class History:
         return x
 
     def _directions(self, process: str) -> Collection[int]:
-        """Returns the sides of a process's line on which arrows leave in this step."""
+        """Returns the sides of a process's line (-1 above, 1 below) towards which it sends packets in the current
+        step.
+        """
         sides, own = set(), self._seats[process]
         for item in self._items:
             if type(item) is Sending and item.packet.source == process and not item.packet.is_acknowledgement:
@@ -288,7 +311,9 @@ class History:
         return sides
 
     def _end_of_packet(self, packet: Packet, following: Item | None, x: int) -> int:
-        """Draws the arrow of a packet that arrives or is lost, no further left than x. Returns where it ends."""
+        """Draws the arrow of a packet that arrives or is lost, and returns the x position of its tip, which is at least
+        `x`.
+        """
         if (sent := self._sent.pop(packet, None)) is None:
             return x
         to = self._seats[packet.to]
@@ -303,9 +328,14 @@ class History:
         return x
 
     def _loss(self, packet: Packet, sent: int, x: int) -> int:
-        """Draws a lost packet, which ends between two lines and no further left than x. Returns where."""
+        """Draws the arrow of a lost packet, which ends in a cross between two lines, and returns the cross's x
+        position.
+
+        The arrow begins at the x position `sent`, and ends at `x` or to the right of it.
+        """
         source, to = self._seats[packet.source], self._seats[packet.to]
-        # It may never have left a sender that has crashed. To a crashed receiver, it goes nearly all the way.
+        # The arrow normally stops early, since the packet may never have left a sender that has crashed. If the
+        # receiver has crashed, the arrow goes nearly all the way.
         part = 0.5 / max(1, abs(to - source))
         if packet.to in self._ends:
             part = 1 - part
@@ -326,7 +356,11 @@ class History:
         return x
 
     def _agreement(self, voters: Collection[str], x: int) -> int:
-        """Draws the mark that stands for the voting on a view, no further left than x. Returns where."""
+        """Draws the symbol "view agreed", which replaces the packets of the voting on a view, across the lines of
+        `voters`.
+
+        Returns the symbol's x position, which is at least `x`.
+        """
         seats, width = sorted(self._seats[name] for name in voters), width_of(AGREED, SMALL) + 12
         for seat in range(seats[0], seats[-1] + 1):
             x = max(x, self._taken[seat] + NEXT, self._free[seat, -1] + 8, self._free[seat, 1] + 8)
@@ -348,7 +382,10 @@ class History:
         return x
 
     def _arrow(self, packet: Packet, x1: int, x2: int, part: float) -> None:
-        """Draws this part of the way from the sender's line to the receiver's."""
+        """Draws the arrow of a packet from `x1` to `x2`.
+
+        It covers the fraction `part` of the way to the receiver's line.
+        """
         y1 = self._ys[self._seats[packet.source]]
         rise = round(part * (self._ys[self._seats[packet.to]] - y1))
         colour = self._model.colour_of(packet.messages[0]) if packet.messages else None
@@ -362,14 +399,18 @@ class History:
     # -- Marks and labels -----------------------------------------------------------------------
 
     def _label_of(self, item: Mark) -> str:
-        """Returns the label of a mark. A call is written once, and its colour and arrows lead to its deliveries."""
+        """Returns the label of an event or a note in the diagram.
+
+        The delivery of an application's call gets an empty label. The call is already written at its multicast, and its
+        colour and arrows identify the deliveries.
+        """
         return "" if type(item) is Delivered and item.message in self._calls else label_of(item, self._model)
 
     def _mark(self, item: Mark, seat: int, x: int, before: Item | None) -> int:
-        """Draws an event or a note no further left than x, and returns where."""
+        """Draws the symbol and the label of an event or a note, and returns its x position, which is at least `x`."""
         model, line, busy = self._model, getattr(item, "line", 0), _BUSY_NOWHERE
         colour: int | None
-        if type(item) is Delivered:  # most events are, and the caption has the sentence
+        if type(item) is Delivered:  # the most common case; the caption has the full sentence
             title, colour = item.message, model.colour_of(item.message)
             text = "" if type(before) is Multicasted and before.message == item.message else self._label_of(item)
         else:
@@ -411,12 +452,16 @@ class History:
         return x
 
     def _room(self, seat: int, before: Item | None, x: int, text: str, busy: Collection[int]) -> tuple[int, int, int]:
-        """Returns the first x from this one on at which a label fits, its side of the line, and its reach to the left.
+        """Finds room for a label beside the line `seat`, at `x` or to the right of it.
 
-        The side is -1 for above and 1 for below. Arrows leave on the `busy` sides, so there the label ends at x.
+        Returns the x position, the side of the line (-1 above, 1 below), and how far the label extends to the left of
+        that position.
+
+        A label is normally centred. `busy` has the sides on which arrows leave the line, and a label there must end at
+        the x position.
         """
         width, free = min(self._label_width, width_of(text, SMALL, True)), self._free
-        if seat == 0 or seat == len(self._ys) - 1:  # outside these lines there are no arrows, which is worth a wait
+        if seat == 0 or seat == len(self._ys) - 1:  # prefer the outer side, which has no arrows, even if it costs width
             side, patience = 1 if seat else -1, 110
         elif type(before) is Packet:
             side, patience = 1 if self._seats[before.source] < seat else -1, 36
@@ -434,7 +479,11 @@ class History:
     def _label(
         self, seat: int, before: Item | None, x: int, text: str, classes: str, busy: Collection[int]
     ) -> tuple[int, str, int, int]:
-        """Places the label of a mark no further left than x. Returns that x, the SVG relative to it, and its ends."""
+        """Reserves room for a label beside the line `seat`, at `x` or to the right of it, and builds the label's SVG.
+
+        Returns the chosen x position, the SVG relative to that position, and the x positions of the label's left and
+        right ends.
+        """
         x, side, reach = self._room(seat, before, x, text, busy)
         svg, left, right = beside(text, self._label_width, classes, side, reach if side in busy else None)
         self._free[seat, side] = x + right
@@ -466,7 +515,10 @@ class History:
             self.shapes.append((LINES, x, x, f'<path class="rule" d="M{x} 22V{self._ys[seat]}"/>'))
 
     def _cut(self, points: list[tuple[int, int]]) -> None:
-        """Draws one line through the installs of a view."""
+        """Draws a view as one thick line through all of its installs.
+
+        `points` has the seat and the x position of each.
+        """
         ordered, half = sorted((self._ys[seat], x) for seat, x in points), 18
         top_y, top_x = ordered[0]
         path = f"M{top_x} {top_y - half}V{top_y + 6}"
@@ -477,12 +529,15 @@ class History:
 
 
 def _votings(steps: Sequence[Step]) -> tuple[set[Packet], dict[int, set[str]]]:
-    """Returns the packets for which marks of agreement stand, and for the step of each mark those who took part."""
+    """Finds the packets of each voting on a view, which the diagram replaces with one symbol "view agreed".
+
+    Returns the set of replaced packets, and a dict from the step index of each symbol to the processes that took part.
+    """
     folded, results = set[Packet](), dict[int, set[str]]()
     if not any(isinstance(item, Multicasted) for step in steps for item in step.items):
         return folded, results
     votes: list[Packet] = []
-    voters: set[str] | None = None  # those of the last mark, while others still pass on its result
+    voters: set[str] | None = None  # the voters of the last symbol, while its result is still being passed on
     for index, step in enumerate(steps):
         for item in step.items:
             if isinstance(item, Installed):
@@ -501,5 +556,8 @@ def _votings(steps: Sequence[Step]) -> tuple[set[Packet], dict[int, set[str]]]:
 
 
 def _view_of(install: Installed) -> Hashable:
-    """Returns what the installs of one view share. If a log does not number its views, each install stands alone."""
+    """Returns a key that is equal for all installs of one view.
+
+    If views have no numbers, each install has its own key.
+    """
     return install.group, install.view.id or -install.line, install.view.members

@@ -13,9 +13,9 @@ from typing import Final
 from vsync.check.show.markup import escape
 
 SMALL, NORMAL, LARGE, HUGE = 15, 16, 18, 24
-"""The font sizes, as `style` gives them to the classes of these names."""
+"""The font sizes in pixels. They must match the CSS classes in `style`."""
 LETTERS_MAX: Final = 400
-"""No label is that long. Measuring stops here, so that a huge name costs no time."""
+"""Only this many characters of a text are measured, so that a huge name costs no time. No label is that long."""
 _WIDTHS: Final = {
     letter: width
     for letters, width in (
@@ -27,21 +27,21 @@ _WIDTHS: Final = {
     )
     for letter in letters
 }
-"""The widths of letters, as parts of the font size, in the widest of the fonts that `style` names."""
+"""The widths of letters, as fractions of the font size, in the widest of the fonts that `style` names."""
 _BOLD: Final = 1.12
 _WORD: Final = re.compile(r"view \d\S*|\S+")
-"""What is kept on one line. A number that is parted from `view` could be taken for another kind of number."""
+"""Matches a unit that is never split across lines. "view 3" is one unit, since a lone 3 could mean something else."""
 
 
 # A long run measures and writes the same few labels at every step. Hence this cache, and that of `text_at`.
 @lru_cache(maxsize=8192)
 def width_of(text: str, size: int, bold: bool = False) -> int:
-    """Returns about the width of a text at this font size, in pixels."""
+    """Estimates the width of a text in pixels, at the font size `size`."""
     return math.ceil(size * (_BOLD if bold else 1) * sum(map(_letter_width, text[:LETTERS_MAX])))
 
 
 def cut(text: str, width: int, size: int, bold: bool = False) -> str:
-    """Returns a text of at most this width; the middle of a wider one is left out."""
+    """Shortens a text to at most `width` pixels, by replacing its middle with an ellipsis if necessary."""
     if width_of(text, size, bold) <= width:
         return text
     short, letters = text, min(len(text), 3 * width // size)
@@ -52,13 +52,19 @@ def cut(text: str, width: int, size: int, bold: bool = False) -> str:
 
 
 def cut_among(name: str, names: Iterable[str], width: int, size: int) -> str:
-    """Returns a bold label of at most this width for one of the names. No two of them get the same."""
+    """Shortens `name` to at most `width` pixels in bold type, so that it still differs from the other shortened
+    `names`.
+    """
     return name if width_of(name, size, True) <= width else _labels((*names,), width, size)[name]
 
 
 @lru_cache(maxsize=16)
 def _labels(names: tuple[str, ...], width: int, size: int) -> dict[str, str]:
-    """Names that would look alike lose the words with which they all begin. If that is not enough, they get numbers."""
+    """Returns a distinct shortened label for each name.
+
+    If several names would look alike when shortened, their common leading words are dropped. If that is not enough, the
+    labels are numbered.
+    """
     alike = defaultdict[str, list[str]](list)
     for name in names:
         alike[cut(name, width, size, True)].append(name)
@@ -76,7 +82,7 @@ def _labels(names: tuple[str, ...], width: int, size: int) -> dict[str, str]:
 
 
 def wrapped(text: str, width: int, size: int, *, bold: bool = False, lines_max: int = 1000) -> list[str]:
-    """Returns a text in lines of at most this width. What does not fit is replaced by an ellipsis."""
+    """Wraps a text into lines of at most `width` pixels. An ellipsis replaces whatever exceeds `lines_max` lines."""
     lines: list[str] = []
     for word in _WORD.findall(text):
         if lines and width_of(f"{lines[-1]} {word}", size, bold) <= width:
@@ -91,13 +97,13 @@ def wrapped(text: str, width: int, size: int, *, bold: bool = False, lines_max: 
 
 @lru_cache(maxsize=1024)
 def text_at(x: int, y: int, text: str, classes: str) -> str:
-    """Returns a line of text with its baseline at y."""
+    """Returns the SVG element for one line of text, with its baseline at `y`."""
     return f'<text class="{classes}" x="{x}" y="{y}">{escape(text)}</text>'
 
 
 @lru_cache(maxsize=256)
 def tooltip(text: str) -> str:
-    """Returns the element that shows a text to a reader who points at its parent."""
+    """Returns an SVG `<title>` element, which browsers show as a tooltip of its parent element."""
     return f"<title>{escape(text)}</title>"
 
 
@@ -107,13 +113,16 @@ def tick(x: int, y: int, classes: str) -> str:
 
 
 def cross(x: int, y: int, radius: int) -> str:
-    """Returns the mark of a crash or a loss."""
+    """Returns the SVG of a cross centred on a point, which is the symbol of a crash or a lost packet."""
     side = 2 * radius
     return f'<path class="cross" d="M{x - radius} {y - radius}l{side} {side}m0 -{side}l-{side} {side}"/>'
 
 
 def arrowhead(dx: int, dy: int, length: int) -> str:
-    """Returns the path of the head of an arrow in this direction, from its tip. Not every program draws markers."""
+    """Returns the SVG path data of an arrowhead that points in the direction (`dx`, `dy`), relative to its tip.
+
+    SVG's own markers are not used, because not every program draws them.
+    """
     scale = length / (math.hypot(dx, dy) or 1)
     x, y = dx * scale, dy * scale
     return f"l{-x + 0.4 * y:.1f} {-y - 0.4 * x:.1f}l{-0.8 * y:.1f} {0.8 * x:.1f}z"

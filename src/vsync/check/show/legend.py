@@ -1,4 +1,4 @@
-"""What the shapes of the stage and the history mean, and the rules of the protocols whose packets a run shows."""
+"""The legend of a page: what each shape means, and a summary of the protocols whose packets the run shows."""
 
 import re
 from collections.abc import Iterable
@@ -43,11 +43,14 @@ _RULES: Final = {
         "delivered first, once it is final. In a tie, the sender that comes first in the view wins."
     ),
 }
-"""The rule of a protocol, by a pattern for the label of one of its packets."""
+"""A short explanation of each protocol.
+
+The key is a regular expression that matches the label of one of its packets.
+"""
 
 
 def legend() -> str:
-    """Returns the meaning of the shapes, as HTML."""
+    """Returns the HTML of the legend, which explains each shape in the pictures."""
     shape = '<svg class="vsync" width="34" height="20" aria-hidden="true">{}</svg><span>{}</span>'
     parts = (f"<b>{heading}</b>{''.join(shape.format(*key) for key in keys)}" for heading, keys in _KEYS.items())
     return f'<div class="legend">{"".join(parts)}</div>'

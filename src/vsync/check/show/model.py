@@ -45,11 +45,11 @@ from vsync.traces.record import Record
 
 COLOURS: Final = 6
 DELIVERED_KEPT: Final = 6
-"""How many of its last deliveries the state of a process names."""
+"""The number of a process's latest deliveries whose names `ProcessState` stores."""
 QUEUED_KEPT: Final = 20
-"""How many of the packets on a link its `Queue` has."""
+"""The greatest number of packets that a `Queue` stores for one link."""
 SEATS_UNSHARED: Final = 6
-"""In a run with more processes than this, a new one takes the seat of one that has ended."""
+"""If a run has more processes than this, a new process reuses the position (seat) of a process that has ended."""
 SOURCE_LETTERS_MAX: Final = 2000
 
 _NOTHING_INSIDE: Final = Inside()
@@ -60,10 +60,11 @@ Status = Literal["", "joining", "member", "has left", "has stopped", "crashed", 
 
 
 class ProcessState(Struct, frozen=True, gc=False):
-    """What is known of a process at one step.
+    """The state of one process at one step, as its card shows it.
 
-    `installs` has its last one in each drawn group that it has not left, in the order in which they happened.
-    `deliveries` is the number of its deliveries, and `given` the state with which it began.
+    `installs` has the process's latest install in each drawn group that it has not left, in the order in which they
+    happened. `delivered` names its last few deliveries, and `deliveries` counts all of them. `given` is the application
+    state with which the process began.
     """
 
     name: str
@@ -78,21 +79,21 @@ class ProcessState(Struct, frozen=True, gc=False):
 
     @property
     def install(self) -> Installed | None:
-        """The install of the view that its card shows."""
+        """The process's most recent install, whose view its card shows, or None if the process is in no view."""
         return self.installs[-1] if self.installs else None
 
     def installs_outside(self, group: str) -> tuple[Installed, ...]:
-        """Returns its installs in the other groups."""
+        """Returns the process's latest installs in all groups except `group`."""
         return tuple(each for each in self.installs if each.group != group)
 
     @property
     def has_ended(self) -> bool:
-        """Whether it has crashed, or must have."""
+        """Whether the process has crashed, or has been excluded without a recorded crash."""
         return self.status in ("crashed", "excluded")
 
     @property
     def is_gone(self) -> bool:
-        """Whether it takes no part any more, for whatever reason."""
+        """Whether the process no longer takes part, because it has crashed, been excluded, left or stopped."""
         return self.has_ended or self.status in ("has left", "has stopped")
 
 
@@ -101,18 +102,18 @@ Queue = tuple[tuple[Packet, ...], int]
 
 
 class Change(NamedTuple):
-    """A step, with the new state of each seat that it changes."""
+    """A step, and the new state of each process that the step changes, by the process's seat."""
 
     step: Step
     processes: dict[int, ProcessState]
 
 
 class StepIndex:
-    """The step of each event of a run. A part of the run is chosen by this, before anything is drawn.
+    """An index from the line of each event to its step. It is used to choose a part of a run before anything is drawn.
 
     Args:
-        lines: The lines of the events, in order.
-        steps: The step of each of them.
+        lines: The lines of the events, in ascending order.
+        steps: The index of the step of each of these events.
         count: The number of steps.
         empty: The steps in which nothing is drawn.
     """
@@ -127,7 +128,7 @@ class StepIndex:
         return self.steps[place] if place < len(self.lines) and self.lines[place] == line else None
 
     def events_before(self, step: int) -> int:
-        """Returns how many events the earlier steps have."""
+        """Returns the number of events in all steps before `step`."""
         return bisect_left(self._in_order, step)
 
     def events_in(self, steps: Iterable[int]) -> int:
@@ -136,17 +137,18 @@ class StepIndex:
 
 
 class Omitted(NamedTuple):
-    """What the model of an excerpt has to know of the whole run."""
+    """The facts about a whole run that are needed to draw an excerpt of it, whose model has only some of the events."""
 
     moments: Sequence[int]  # by line
-    steps: Sequence[float]  # the moment of each
+    steps: Sequence[float]  # the moment of each step of the whole run
     whole: StepIndex
-    deliveries: Mapping[int, int]  # by the line of a delivery: how many of its process are left out just before it
+    # By the line of a delivery: how many deliveries of its process are omitted just before it.
+    deliveries: Mapping[int, int]
     messages: Iterable[str]  # in the order of their multicasts, which decides their colours
 
 
 def source_text(fields: Mapping[str, Any]) -> str:
-    """Returns the JSON object of a line as a page shows it."""
+    """Formats the JSON object of a trace's line for display on a page. A very long text is truncated."""
     return spaced(as_json(fields), indent=0).decode()[:SOURCE_LETTERS_MAX]
 
 
@@ -165,11 +167,11 @@ class Model:
         record: The trace.
         events: Those of its events that are drawn.
         group: The group whose views are drawn; None for all.
-        marked: The lines of the events of a violation, in the order of their numbers.
+        marked: The lines of the events to highlight as a violation. They are numbered in this order.
         flushes: Without a mechanism: when the processes were flushing.
         in_line_order: Without a mechanism: whether the events have happened in the order of their lines.
         mechanism: The packets and the states of the protocols, if they are known.
-        told: Without a mechanism: the steps in which a terminal tells the run, if one can.
+        told: Without a mechanism: the steps with which `vsync replay` narrates the run, if there are any.
         names: What the picture calls processes, groups and messages.
         has_trace: Whether the events are lines of a file, which a reader can look up.
         omitted: If the events are an excerpt of the run: what is known of the others.
@@ -178,8 +180,8 @@ class Model:
     Attributes:
         seats: For each process, the number of its place on the stage, and of its line in the history.
         step_of: The index of the step of each event, by its line.
-        places: The index of each step among those of the whole run. An excerpt lacks some of those.
-        is_selection: Whether events were left out by their words, so that a card may lack views and deliveries.
+        places: For each step, its index in the whole run. The two indexes differ if the model is an excerpt.
+        is_selection: Whether the events were filtered by their text, so that a card may lack views and deliveries.
     """
 
     def __init__(
@@ -228,21 +230,26 @@ class Model:
 
     @cached_property
     def index(self) -> StepIndex:
-        """The step of each event of the whole run."""
+        """The `StepIndex` of the whole run, even if this model has only an excerpt of the run."""
         if self._omitted:
             return self._omitted.whole
         lines, empty = sorted(self.step_of), {index for index, step in enumerate(self.steps) if not step.items}
         return StepIndex(lines, [self.step_of[line] for line in lines], len(self.steps), empty)
 
     def omitted_before(self, step: int) -> int:
-        """Returns how many events an excerpt lacks after the previous step, up to the end of this one."""
+        """Returns how many events of the whole run this excerpt omits between the previous step and the end of
+        `step`.
+        """
         if not self._omitted or len(self.step_of) == len(self.index.lines):
             return 0
         earlier = self.index.events_before(self.places[step - 1] + 1) if step else 0
         return self.index.events_before(self.places[step] + 1) - earlier - len(self.steps[step].events)
 
     def colour_of(self, message: str) -> int:
-        """Returns the number of a message's colour. Messages that follow each other have different ones."""
+        """Returns the number of a message's colour.
+
+        The colours are assigned in rotation, so consecutive messages differ.
+        """
         if message not in self._colours:
             self._colours[message] = len(self._colours) % COLOURS
         return self._colours[message]
@@ -253,18 +260,24 @@ class Model:
 
     @cached_property
     def changes(self) -> list[Change]:
-        """What each step changes."""
+        """For each step of the run, the step and the new states of the processes that it changes."""
         return [*self._changes()]
 
     def changes_in(self, steps: range) -> list[Change]:
-        """Returns what each of these steps changes. The first has the whole state, as if nothing had been before."""
+        """Returns a `Change` for each step in the range `steps`.
+
+        The first change has the states of all processes, so that drawing can begin at that step.
+        """
         first = Change(self.steps[steps.start], {})
         for change in self.changes[: steps.start + 1]:
             first.processes.update(change.processes)
         return [first, *self.changes[steps.start + 1 : steps.stop]]
 
     def queues_in(self, steps: range) -> Iterator[dict[Link, Queue]]:
-        """Yields the new queue of each link that each of these steps changes. For the first, these are all."""
+        """Yields, for each step in the range `steps`, the packets in flight on each link that the step changes.
+
+        The first result has all links that have been used so far, so that drawing can begin at that step.
+        """
         in_flight: defaultdict[Link, dict[Packet, None]] = defaultdict(dict)
         changed: dict[Link, dict[Packet, None]] = {}
         for index, step in enumerate(islice(self.steps, steps.stop)):
@@ -303,7 +316,7 @@ class Model:
             yield Change(step, changed)
 
     def _seat(self, name: str, processes: dict[int, ProcessState], changed: dict[int, ProcessState]) -> int:
-        """Returns the seat of a process, and puts it there if it is new."""
+        """Returns the seat of the process `name`. If the process is new there, adds its initial state to both dicts."""
         seat = self.seats[name]
         if seat not in processes or processes[seat].name != name:
             processes[seat] = changed[seat] = ProcessState(name)
@@ -331,7 +344,8 @@ class Model:
             case Stated() if self.is_drawn_group(item) and not (state.deliveries or state.given):
                 state = replace(state, given=item.state)
             case Marked(label=[_, *lines]):
-                # This is how the variables of a model come: a heading, and a line `name = value` for each change.
+                # A TLA+ counterexample records a step as a heading, and a line `name = value` for each changed
+                # variable.
                 parts = (str(line).partition(" = ") for line in lines)
                 state = _with_facts(state, {name: value for name, equals, value in parts if equals})
             case Crashed():
@@ -344,7 +358,11 @@ class Model:
         return state
 
     def _seats(self, events: Sequence[ServiceEvent]) -> dict[str, int]:
-        """Seats nodes by their numbers. Of other processes, the first members come by age, the rest as they appear."""
+        """Assigns each process a seat: the index of its card on the stage, and of its line in the diagram.
+
+        Nodes are ordered by their numbers. Otherwise the members of the first view come first, oldest first, and the
+        remaining processes follow as they appear. In a run with many processes, the seat of an ended process is reused.
+        """
         # By process: the first and the last step in which it appears.
         first: dict[str, int] = {}
         last: dict[str, int] = {}

@@ -1,11 +1,15 @@
-"""Assigns each event of a trace to a step of the viewer, by giving it a number: its moment.
+"""Assigns each event of a trace to a step of the viewer, by giving the event a number: its *moment*.
 
-If one program has recorded the whole run, as a simulator does, the moments follow the lines. Otherwise they are logical
-time. The moment of an event is then greater than that of the previous event of the process and, for a delivery,
-greater than that of the multicast. Time stamps are ignored. All installs of a view share one moment, because virtual
-synchrony makes them appear simultaneous. If a wrong trace makes that impossible, as a message would go back in time,
-the installs get separate moments. Views follow each other in order where possible, and multicasts and states come as
-late as possible. If the events form a cycle, one of its events comes before its multicast.
+If one program has recorded the whole run, as a simulator does, the moments follow the order of the lines.
+
+Otherwise the moments are logical time, and timestamps are ignored. An event's moment is greater than that of the
+previous event of its process. A delivery's moment is also greater than that of the multicast. All installs of a view
+share one moment, because virtual synchrony makes them appear simultaneous. Views follow each other in order where
+possible. Multicasts and recorded states come as late as possible.
+
+A faulty trace can make these constraints contradict each other. If a shared moment would make a message go back in
+time, the installs of that view get separate moments. If the events themselves form a cycle, one delivery comes before
+its multicast.
 
 Paper: 2.4; Lamport, Time, Clocks, and the Ordering of Events, 1978.
 """
@@ -22,7 +26,7 @@ from vsync.check.show.parts.outline import DELIVERED, NO_LINE, RARE, SENT, Outli
 from vsync.traces.format import Installed, Stated
 
 NOT_DRAWN: Final = -1
-"""The moment of a line that has no event of the outline. Nothing has to wait for it."""
+"""The moment of a line whose event is not in the outline, or that has no event. It constrains no other moment."""
 _UNKNOWN: Final = -2
 _NEVER: Final = 2**31 - 1
 
@@ -31,10 +35,10 @@ _View = tuple[str, int]
 
 
 def moments_by_line(outline: Outline, breaks: Sequence[int] = ()) -> array[int]:
-    """Returns for each line the moment of its event, from 0, in the order of the lines.
+    """Numbers the events of a trace in the order of their lines, and returns the number (moment) for each line.
 
-    Installs of one view that follow each other share a moment, and so do deliveries of one message, unless one of the
-    ascending lines `breaks` lies between them.
+    The moments count from 0. Consecutive installs of one view share a moment, and so do consecutive deliveries of one
+    message. `breaks` has lines, in ascending order, across which no moment is shared.
     """
     kinds, owners, messages = outline.kinds, outline.owners, outline.messages
     found = array("i", [NOT_DRAWN]) * len(kinds)
@@ -57,9 +61,10 @@ def moments_by_line(outline: Outline, breaks: Sequence[int] = ()) -> array[int]:
 
 
 def moments(outline: Outline, restarts: Collection[tuple[int, int]] = ()) -> array[int]:
-    """Returns for each line the moment of its event in logical time, from 0.
+    """Numbers the events of a trace in logical time, and returns the number (moment) for each line.
 
-    Each of the `restarts` is the last line of one incarnation and the first line of the next, which keep that order.
+    The moments count from 0. Each pair in `restarts` has the last line of one incarnation of a process and the first
+    line of the next incarnation, which gets a later moment.
     """
     rare = map(outline.rare.__getitem__, outline.of_kind(RARE, outline.lines))
     installs = [event for event in rare if isinstance(event, Installed)]
@@ -86,7 +91,11 @@ def _view(event: Installed) -> _View:
 
 
 def _simultaneous(installs: Sequence[Installed], separate: set[_View]) -> dict[int, list[int]]:
-    """Returns for each install that shares its moment the lines of all that do: each process's first of that view."""
+    """Groups the installs that must share a moment: each process's first install of the same view.
+
+    Returns a dict from the line of each such install to the lines of its whole group. The views in `separate` are left
+    out.
+    """
     firsts: defaultdict[_View, dict[str, int]] = defaultdict(dict)
     for event in installs:
         if _view(event) not in separate:
@@ -96,21 +105,26 @@ def _simultaneous(installs: Sequence[Installed], separate: set[_View]) -> dict[i
 
 
 def _succession(installs: Sequence[Installed]) -> list[tuple[int, int]]:
-    """Returns pairs of lines that put each view after the previous one, even if no process has installed both."""
+    """Returns pairs (earlier line, later line) that order an install of each view after an install of the previous
+    view.
+
+    This orders consecutive views even if no process has installed both.
+    """
     last = {_view(event): event.line for event in installs}
     return [(last[group, number - 1], line) for (group, number), line in last.items() if (group, number - 1) in last]
 
 
 class _Clock:
-    """Gives each event the least moment that is greater than those of its predecessors.
+    """Computes logical time: gives each event the least moment that is greater than the moments of its predecessors.
 
-    Each process advances until it needs the moment of an event that another has yet to reach, and then waits for it.
+    The log of each process is traversed until an event depends on an event of another process that has no moment yet.
+    The traversal of that log resumes once the moment is known.
 
     Args:
         outline: The events.
-        simultaneous: For each line that shares its moment, all that do.
-        order: Further pairs of an earlier and a later line.
-        unconstrained: The lines that need not follow their multicasts.
+        simultaneous: For each line that must share its moment with other lines, all these lines.
+        order: Additional constraints, as pairs of an earlier and a later line.
+        unconstrained: The lines of deliveries that need not come after their multicasts.
     """
 
     def __init__(
@@ -130,15 +144,19 @@ class _Clock:
             self._before[later].append(earlier)
             self._after[earlier].append(later)
         self._logs = [*outline.logs.values()]
-        self._places = [0] * len(self._logs)  # by process: where it continues
+        self._places = [0] * len(self._logs)  # by process: the index in its log at which to resume
         self._ready = [*range(len(self._logs))]
         self._waiting: dict[int, list[int]] = {}  # by line: the processes that need its moment
-        self._arrived: defaultdict[int, dict[int, int]] = defaultdict(dict)  # by first line, then by each: its least
+        # For each group of simultaneous lines, by its first line: the least possible moment of each line reached so far
+        self._arrived: defaultdict[int, dict[int, int]] = defaultdict(dict)
         self._soonest = array("i", [_NEVER]) * len(moment)  # by multicast: the moment of its first delivery
         self._delayed = array("i")  # the multicasts and states as they get their moments, each with the next line
 
     def run(self) -> bool:
-        """Gives a moment to each event that is not on or behind a cycle. Returns whether all have one."""
+        """Assigns moments to the events, and returns whether all have one.
+
+        A cycle of constraints leaves some without.
+        """
         outline, moment, soonest, waiting = self._outline, self.moment, self._soonest, self._waiting
         kinds, messages, sent_at = outline.kinds, outline.messages, outline.sent_at
         unusual = {*self._before, *self._unconstrained}
@@ -185,9 +203,14 @@ class _Clock:
                 moment[line] = latest - 1
 
     def _of_unusual(self, process: int, line: int, least: int) -> int:
-        """Returns the moment of an event with further constraints; or `_UNKNOWN`, and then its process waits."""
+        """Returns the moment of an event that may have additional constraints, such as an install that shares its
+        moment.
+
+        `least` is the earliest moment that the event's own process allows. If the moment depends on events that have
+        none yet, this suspends the traversal of `process`, and returns `_UNKNOWN`.
+        """
         moment = self.moment
-        if moment[line] != _UNKNOWN:  # the last process to arrive has settled it
+        if moment[line] != _UNKNOWN:  # the last process to reach this shared moment has already assigned it
             return moment[line]
         for earlier in self._before.get(line, ()):
             if moment[earlier] == _UNKNOWN:

@@ -17,38 +17,47 @@ from vsync.traces.format import GROUP_NAME, NAMES, Header, Installed, Multicaste
 E = TypeVar("E", bound=ServiceEvent)
 
 OF_NODES: Final = "vsync node"
-"""The source of a trace of whole nodes, real or simulated."""
+"""The beginning of the header field `source` in a trace that nodes have written, whether real or simulated."""
 NAME_CHARACTERS_MAX: Final = 24
 _ADDRESS: Final = re.compile(r"\bg?\d+\.\d+\.\d+(?::\d+(?:\+\d+)?)?")
 _PROCESS: Final = re.compile(r"(?P<site>\d+)\.(?P<incarnation>\d+)(?P<number>\.\d+|)")
 
 
 class MessageNames:
-    """Calls a simulated message by its text, such as m1, if that is short and no other message has it."""
+    """Names simulated messages after their bodies, such as "m1". Only a short text that is not yet taken becomes a
+    name.
+    """
 
     def __init__(self, names: Names) -> None:
         self._names, self._taken = names, set[str]()
 
     def learn(self, message: str, text: object) -> None:
-        """Takes a multicast."""
+        """Registers `text` as the name of the message with the identifier `message`, if it is short and not yet
+        taken.
+        """
         if isinstance(text, str) and 0 < len(text) <= NAME_CHARACTERS_MAX and text not in self._taken:
             self._taken.add(text)
             self._names.known[message] = text
 
 
 def given_names(header: Header) -> dict[str, str]:
-    """Returns the names in a header, by identifier."""
+    """Returns the display names that a trace's header lists, as a dict from identifier to name."""
     names = header.configuration.get(NAMES)
     return {identifier: str(name) for identifier, name in names.items()} if isinstance(names, dict) else {}
 
 
 def group_names(checked: FileCheck) -> Names:
-    """Returns the names of the groups alone, for a report that calls all else by its identifier."""
+    """Returns the display names of a trace's groups only, for a report that shows processes and messages by
+    identifier.
+    """
     return _groups_of_nodes(Outline.of_file(checked)) if checked.header.source.startswith(OF_NODES) else Names()
 
 
 def _groups_of_nodes(outline: Outline) -> Names:
-    """Returns the names that nodes have written into their installs. Those of 0.14.0 and earlier have written none."""
+    """Returns the names of the groups, which nodes record in their install events.
+
+    Releases up to 0.14.0 record none.
+    """
     installs = sorted(line for line, event in outline.rare.items() if isinstance(event, Installed))
     given = {
         event.line: (str(fields["group"]), str(fields[GROUP_NAME]))
@@ -56,7 +65,7 @@ def _groups_of_nodes(outline: Outline) -> Names:
         if fields and "group" in fields and GROUP_NAME in fields
     }
     groups = dict(given.values())
-    has_namesakes = len({*groups.values()}) < len(groups)  # only they need the causal order, which is slow to find
+    has_namesakes = len({*groups.values()}) < len(groups)  # only equal names need the slow causal order
     names = Names()
     for line in outline.causally_sorted(given) if has_namesakes else given:
         names.add_group(*given[line])
@@ -64,7 +73,10 @@ def _groups_of_nodes(outline: Outline) -> Names:
 
 
 def names_in(header: Header, outline: Outline) -> Names:
-    """Returns the names for a trace that is not replayed. The messages of nodes are m1, m2 and so on."""
+    """Returns the display names of the processes, groups and messages in a trace file that is drawn without a replay.
+
+    In a trace that nodes have written, the messages are named m1, m2 and so on.
+    """
     names = Names(given_names(header), by_node=header.source.startswith(OF_NODES))
     if names.by_node:
         names.known |= _groups_of_nodes(outline).known
@@ -79,7 +91,10 @@ def names_in(header: Header, outline: Outline) -> Names:
 
 
 def successors_among(processes: Iterable[str], names: Names) -> dict[str, str]:
-    """Returns for each process the one that takes over its name after a restart, such as 2.2.1 for 2.1.1."""
+    """Maps each process of a restarted node to the corresponding process of the next incarnation, as 2.1.1 to 2.2.1.
+
+    The two processes have the same display name. The result is empty unless processes are named after their nodes.
+    """
     if not names.by_node:
         return {}
     addresses = [found for found in map(_PROCESS.fullmatch, processes) if found]
@@ -92,7 +107,11 @@ def successors_among(processes: Iterable[str], names: Names) -> dict[str, str]:
 
 
 def named(explanation: Explanation, names: Names) -> Explanation:
-    """Returns an explanation with names in place of addresses. An address stays if it tells two things apart."""
+    """Returns a copy of an explanation in which display names replace addresses.
+
+    An address is left as it is if its name would be ambiguous, because another address in the explanation has the same
+    name.
+    """
     addresses = {*_ADDRESS.findall(repr(explanation))}
     uses = Counter(names.of_all(addresses))
 

@@ -15,9 +15,9 @@ from vsync.check.show.seating import NARROW, Box, Point, Route, Seating
 from vsync.check.show.steps import Step
 
 PACKETS_PER_LINK: Final = 3
-"""How many packets of a link are drawn at most. The last of them counts the others."""
+"""The greatest number of packets that are drawn on one link. The last drawn packet has a badge that counts the rest."""
 IDLE_LINKS_SEATS_MAX: Final = 4
-"""Among more processes, only the links that have packets are drawn."""
+"""With up to this many processes, links are drawn even if they have no packets."""
 LABEL_WIDTH: Final = 190
 TIGHT_LABEL_WIDTH: Final = 126
 TWO_LABELS_WIDTH: Final = 224
@@ -35,12 +35,17 @@ Ends = tuple[int, int]
 
 
 _Use = tuple[Ends, tuple[Size, ...], bool, bool]
-"""All of a link on which the layout depends: its ends, the sizes of its pills, whether it is held, and whether it has
-only acknowledgements."""
+"""The properties of a link that determine the layout.
+
+They are the seats at its ends, the sizes of its packets' labels, whether it is paused, and whether it has only
+acknowledgements.
+"""
 
 
 class _Pill(Struct, frozen=True):
-    """A packet as it looks anywhere: its classes, its shape and words around the origin, and its size."""
+    """The rounded label that represents a packet on the stage: its CSS classes, its SVG around the origin, and its
+    size.
+    """
 
     classes: str
     svg: str
@@ -48,7 +53,10 @@ class _Pill(Struct, frozen=True):
 
 
 class _Traffic(Struct):
-    """What is drawn on a link: some of its packets, each with its place in the queue, or with `LOST`."""
+    """The packets that are drawn on one link.
+
+    Each comes with its index in the link's queue (or `LOST`), and its pill.
+    """
 
     use: _Use
     link: str  # as the value of an attribute
@@ -57,27 +65,36 @@ class _Traffic(Struct):
 
 
 class _Layout(Struct):
-    """The lines of all links; and for each link its pause sign, if any, and the attributes that place its pills."""
+    """The layout of all links at one step.
+
+    `lines` is the SVG of the links themselves. `places` has, for each link, the SVG of its pause sign (or ""), and the
+    SVG attributes that position each of its packets.
+    """
 
     lines: str
     places: list[tuple[Ends, tuple[str, list[str]]]]
 
 
 class Network:
-    """Follows the steps of a run, and draws what each of them changes between the cards."""
+    """Draws the links and the packets between the cards, step by step. It redraws only what each step changes."""
 
     def __init__(self, model: Model, seating: Seating) -> None:
         self._model, self.seating, self._route = model, seating, cache(seating.route)
-        self._layouts: dict[object, _Layout] = {}  # most steps have that of an earlier one
+        self._layouts: dict[object, _Layout] = {}  # a cache, since most steps repeat an earlier layout
         self._queues: dict[Link, Queue] = {}
         self._traffic: dict[Ends, _Traffic] = {}  # of the links that have packets or are held
         self._places: dict[Ends, object] = {}  # where those packets are drawn
-        self._lost: dict[Link, list[Packet]] = {}  # in the last step
+        self._lost: dict[Link, list[Packet]] = {}  # the packets that were lost in the previous step
         self._held: frozenset[Link] = frozenset()
         self._lines = ""
 
     def layers_of(self, step: Step, new_queues: dict[Link, Queue], processes: dict[int, ProcessState]) -> Layers:
-        """Returns the layers that the next step changes, after which there are these queues and processes."""
+        """Advances to the next step, and returns the SVG of the links and packets that have changed, by the name of the
+        layer.
+
+        `new_queues` has the packets in flight on each link that the step changes. `processes` has the state of each
+        process after the step, by seat.
+        """
         layers: Layers = {}
         for ends, traffic in self._update(step, new_queues).items():
             self._places[ends] = None
@@ -97,7 +114,9 @@ class Network:
         return layers
 
     def _update(self, step: Step, new_queues: dict[Link, Queue]) -> dict[Ends, _Traffic | None]:
-        """Takes the next step, and returns what is now on each link that it changes."""
+        """Advances to the next step, and returns what to draw on each link that has changed, or None for an idle
+        link.
+        """
         seats, held, queues = self._model.seats, step.held, self._queues
         lost: dict[Link, list[Packet]] = {}
         for item in step.items:
@@ -118,7 +137,10 @@ class Network:
         return changed
 
     def _running(self, processes: dict[int, ProcessState]) -> tuple[int, ...]:
-        """Returns the seats between which links are drawn even without packets."""
+        """Returns the seats of the members whose links are drawn even when idle.
+
+        With many processes, the result is empty.
+        """
         if len(processes) > IDLE_LINKS_SEATS_MAX:
             return ()
         guests = self._model.mechanism.hosts
@@ -154,7 +176,9 @@ class Network:
         return _pill(p.label, p.content, p.topic, p.has_message, p.is_acknowledgement, colour, fate, ends, room)
 
     def _end(self, name: str) -> str:
-        """Returns the label of a packet's sender or receiver. It fits a line together with the arrow."""
+        """Shortens the name of a packet's sender or receiver, so that the name and an arrow fit on one line of its
+        label.
+        """
         return cut_among(name, self._model.seats, TIGHT_LABEL_WIDTH - width_of(" →", SMALL, bold=True), SMALL)
 
     def _lay_out(self, uses: Sequence[_Use], running: tuple[int, ...]) -> _Layout:
@@ -169,9 +193,10 @@ class Network:
         return _Layout("".join(lines), places)
 
     def _find_places(self, uses: Sequence[_Use]) -> list[list[Point]]:
-        """Returns where packets of these sizes stand on these links. Those that find no room have no place.
+        """Chooses positions along the links for the labels of the packets, and returns the centres for each link.
 
-        The first packet of each link chooses first, because it is the next to arrive. It always gets a place.
+        The first packet of each link is placed first, because it is the next to arrive, and it always gets a position.
+        A later packet is left out if there is no room for it.
         """
         taken, places = [*self.seating.boxes], [list[Point]() for _ in uses]
         taken += (_around(self._route(*ends).at(PAUSE_SIGN_AT), 9) for ends, _, is_held, _ in uses if is_held)
@@ -219,12 +244,15 @@ class Network:
 
 
 def _packets(traffic: _Traffic, pause_sign: str, ways: Sequence[str]) -> str:
-    """Returns the pills that have a place. The last of those in flight tells of the packets that have none."""
+    """Returns the SVG of one link's packets, at the positions that `ways` gives as SVG attributes.
+
+    If some packets in flight have no position, the last drawn one gets a badge such as "3 more".
+    """
     svg, shown = pause_sign, min(len(ways), traffic.in_flight, PACKETS_PER_LINK)
     for number, way in enumerate(ways):
         packet, place, pill = traffic.packets[number]
         badge = _badge(traffic, shown) if number + 1 == shown < traffic.in_flight else ""
-        # By its link, its sending and its title, the viewer knows a packet again in the next step.
+        # The viewer recognizes a packet in the next step by its link, its `data-sent` and its title.
         svg += (
             f'<g class="{pill.classes}" data-link={traffic.link} data-sent="{packet.sent}" data-place="{place}" {way}>'
             f"{pill.svg}{badge}</g>"
@@ -247,7 +275,10 @@ def _pill(
     label: str, content: str, topic: str, has_message: bool, is_acknowledgement: bool,
     colour: int | None, fate: str, ends: str, room: int,
 ) -> _Pill:  # fmt: skip
-    """Returns the pill of a packet. Widths come in steps, so that more steps of a run share their layout."""
+    """Builds the rounded label (pill) that represents a packet on the stage.
+
+    Its width is rounded to one of a few values, so that more steps of a run can share a cached layout.
+    """
     is_lost, lines_max = fate == "lost", 3 if topic == "flush" else 2  # a Flush names its view before its messages
     lines = wrapped(f"{label} (lost)" if is_lost else label, room, SMALL, bold=True, lines_max=lines_max) or [""]
     if ends:

@@ -44,7 +44,7 @@ class Trace:
         checked = FileCheck(path, CheckOptions(profile=profile))
         self.name, self.check_result, self._header = Path(path).name, checked.check_result, checked.header
         self.record = Outline.of_file(checked).record()
-        self.events, self._outline = self.record.events, Outline.of_record(self.record)  # the file may not last
+        self.events, self._outline = self.record.events, Outline.of_record(self.record)  # the file may get deleted
         self._found = next(iter(explanations(checked.record(), self.check_result)), None)
         groups = ByGroup(self._outline).names or [DEFAULT_GROUP]
         if group:

@@ -21,32 +21,38 @@ from vsync.traces.format import Divergence, Failure
 
 ASSETS: Final = Path(__file__).with_name("assets")
 OF_A_TRACE: Final = '<meta name="generator" content="vsync show">'
-"""Marks a page that was drawn from a trace, so that it can be drawn again. A model's has more than its trace."""
+"""The tag that identifies a page as drawn from a trace alone, so that it can be drawn again from that trace.
+
+The page of a TLA+ model's run lacks this tag, because it has more information than its trace.
+"""
 
 
 @attrs.frozen(kw_only=True)
 class Sheet:
-    """One of the runs between which the reader chooses, such as that of one group. It has these steps, or all."""
+    """One run that a page can display, such as the events of one group. The reader chooses between a page's sheets.
+
+    `steps` is the range of steps to include, or None for all.
+    """
 
     name: str
     model: Model
     note: str = ""
     steps: range | None = None
     opens_at_end: bool = False
-    """Whether the run ends with a failure that its events may not show, as that of an application or a model does."""
+    """Whether the page opens at the last step, because the run ends with a failure that its events may not show."""
     opens_at: int | None = None
-    """The step that the reader has asked for, if any."""
+    """The index of the step at which the user has asked the page to open, if any."""
     linked_step: int | None = None
-    """The number of a step, from 1. Where the verdict names it, that is a link to it."""
+    """The number of a step, counted from 1. A mention of this step in the verdict becomes a link to the step."""
 
     def draws(self, line: int) -> bool:
-        """Says whether the event on a line is in one of its steps."""
+        """Returns whether this sheet includes the event on the given line of the trace."""
         step = self.model.step_of.get(line)
         return step is not None and (not self.steps or step in self.steps)
 
 
 class Section(NamedTuple):
-    """A part of the text beside the run. Its lines keep their indentation."""
+    """A titled section of the text in a page's sidebar. Its lines are displayed with their indentation."""
 
     title: str
     lines: Sequence[str]
@@ -66,7 +72,7 @@ def as_page(
     *,
     sections: Sequence[Section] = (),
 ) -> str:
-    """Returns the page, which opens with the first of the sheets."""
+    """Returns the HTML of a self-contained page with the viewer. The page opens with the first of the `sheets`."""
     return "".join(page_in_pieces(sheets, title, verdict, explanations, failure, sections=sections))
 
 
@@ -119,12 +125,12 @@ def _asset(name: str) -> str:
 
 
 def _with_code(text: str) -> str:
-    """Returns a text as HTML, with what it has in backticks as code."""
+    """Escapes a text for HTML, and wraps each part in backticks in a `<code>` element."""
     return re.sub(r"`([^`]+)`", r"<code>\1</code>", escape(text))
 
 
 def _with_link(verdict: str, sheet: Sheet) -> str:
-    """Returns the HTML of a verdict, with its last mention of the `linked_step` as a link."""
+    """Returns the HTML text `verdict`, with its last mention of `sheet.linked_step` turned into a link to that step."""
     number = sheet.linked_step
     before, mention, after = verdict.rpartition(f"step {number}")
     if number is None or not mention or number > len(sheet.model.steps):
@@ -138,7 +144,7 @@ def _section(section: Section) -> str:
 
 
 def _data(sheet: Sheet) -> Iterator[str]:
-    """Yields the element with the playback of a sheet."""
+    """Yields, in pieces, the `<script>` element with the JSON data from which the viewer shows the steps of a sheet."""
     playback, chunks = playback_in_pieces(sheet.model, sheet.steps, is_for_file=True)
     if sheet.opens_at is not None:
         playback["opens_at"] = sheet.opens_at - (sheet.steps[0] if sheet.steps else 0)
@@ -157,7 +163,11 @@ def _json(value: object) -> str:
 
 
 def _about_the_step(model: Model) -> str:
-    """Returns the place for the lines of a step. Without a trace, it has the caption, which may be cut elsewhere."""
+    """Returns the empty HTML section in which the viewer shows the trace's lines for the current step.
+
+    If the run has no trace, the section shows the step's full caption instead, since the caption may be truncated
+    elsewhere.
+    """
     if not model.has_trace:
         return '<section><h2>This step</h2><p id="whole"></p></section>'
     state = "" if model.names.known or model.names.by_node else " open"  # the lines have addresses in place of names
@@ -165,7 +175,10 @@ def _about_the_step(model: Model) -> str:
 
 
 def _divergence(divergence: Divergence, sheet: Sheet) -> str:
-    """Returns the steps of a divergence. Those that the history marks have their numbers, and links."""
+    """Returns the HTML section that explains the first divergence of a run, and lists the steps that are involved.
+
+    A step that is highlighted in the diagram gets the same number here, and a link.
+    """
     model = sheet.model
     marked = [line for line in model.marks if sheet.draws(line) and not model.has_trace]
     lines = {model.steps[model.step_of[line]].number: line for line in marked}

@@ -1,8 +1,8 @@
-"""All pictures of a run as JSON, for `viewer.js`, which only puts them on the screen.
+"""Builds the *playback* of a run: the pictures of all steps as JSON, which `viewer.js` only has to display.
 
-The steps come in chunks. Each has its window of the history, the whole stage for its first step, and for the others the
-layers that change. So the viewer can jump anywhere by reading one chunk. The chunks of a long run are compressed, and
-stay so until they are needed.
+The steps are grouped into *chunks*. A chunk has its part of the space-time diagram, the whole stage for its first step,
+and only the changed layers for its other steps. So the viewer can jump to any step by reading one chunk. The chunks of
+a long run are compressed, and the viewer unpacks each only when it needs it.
 """
 
 import base64
@@ -26,19 +26,20 @@ HEIGHT: Final = 580
 """The height that the stage and the history share on a laptop's screen, at the width `WIDE`."""
 CHUNK_STEPS: Final = 100
 WINDOW_MARGIN: Final = 1200
-"""How far the history of a chunk reaches beyond its steps, so that it fills a wide screen."""
+"""How many pixels of the diagram a chunk includes on each side of its steps, so that it fills a wide screen."""
 NARROW_STEPS_MAX: Final = 2000
-"""A longer run has no second stage for narrow screens, which would take as long to draw as the first."""
+"""A run with more steps gets no separate layout for narrow screens, which would double the time to draw the stage."""
 LANDMARKS_MAX: Final = 200
 
 
 def playback_of(
     model: Model, steps: range | None = None, *, is_for_file: bool = False, card_height: int = 0
 ) -> dict[str, Any]:
-    """Returns the playback of these steps of a run, or of all.
+    """Returns the JSON data from which the viewer shows a run: the range `steps`, or all steps if that is None.
 
-    One that `is_for_file` has the line of each event, and is compressed unless it is very short. With a
-    `card_height`, the cards have room for what a run that continues may bring.
+    With `is_for_file`, the data includes the trace's line for each event, and is compressed unless the run is very
+    short. `card_height` is a minimum height for the cards, which leaves room for later steps if the run is still going
+    on.
     """
     playback, chunks = playback_in_pieces(model, steps, is_for_file=is_for_file, card_height=card_height)
     return playback | {"chunks": [*chunks]}
@@ -47,7 +48,10 @@ def playback_of(
 def playback_in_pieces(
     model: Model, steps: range | None, *, is_for_file: bool, card_height: int = 0
 ) -> tuple[dict[str, Any], Iterator[dict[str, Any] | str]]:
-    """Returns a playback without its chunks, and those. Each is drawn only when it is asked for."""
+    """Returns the same data as `playback_of`, but in two parts: the general fields, and an iterator over the chunks.
+
+    Each chunk of steps is drawn only when the iterator reaches it.
+    """
     steps = steps or range(len(model.steps))
     widths = {"wide": WIDE, "narrow": NARROW} if len(steps) <= NARROW_STEPS_MAX else {"wide": WIDE}
     stages = {name: Stage(model, width, steps, card_height) for name, width in widths.items()}
@@ -80,7 +84,11 @@ def playback_in_pieces(
 def _steps(
     model: Model, steps: range, history: History, stages: dict[str, Stage], *, with_sources: bool
 ) -> Iterator[dict[str, Any]]:
-    """Yields each step with its time, its words, and what it changes: in the stages, the names, and the table."""
+    """Yields the viewer's JSON data for each step: its x position in the diagram, its caption, and what it changes.
+
+    The changes cover the layers of each stage, the names in the diagram's margin, and the rows of the table of
+    processes.
+    """
     names: dict[int, str] = {}
     all_layers = zip(*(stage.changes() for stage in stages.values()), strict=True)
     for index, (step, processes), layers in zip(steps, model.changes_in(steps), all_layers, strict=True):
@@ -123,7 +131,10 @@ def _compressed(chunk: dict[str, Any]) -> str:
 
 
 def _landmarks(model: Model, steps: range) -> list[tuple[int, str, str]]:
-    """Returns the steps that the overview marks, each with its kind and its words."""
+    """Returns the notable steps to flag above the viewer's slider: new views, failures and the events of a violation.
+
+    Each result has the step's index within `steps`, its kind, and a short description.
+    """
     found: dict[str, list[tuple[int, str, str]]] = {"view": [], "failure": [], "violation": []}
     views = set()
     for index in steps:

@@ -1,6 +1,6 @@
-"""Where the cards stand on the stage, and which way a packet takes from one to another.
+"""Lays out the stage: the position of each process's card, and the curve that packets follow between two cards.
 
-On a wide stage, three processes form a triangle, and any other number two rows. On a narrow one, for a phone or for
+On a wide stage, three processes form a triangle, and any other number two rows. On a narrow stage, for a phone or for
 two runs side by side, they form one column, with the links as arcs to its right.
 """
 
@@ -44,23 +44,24 @@ class Route(NamedTuple):
         return "M{} {}Q{} {} {} {}".format(*self.start, *self.control, *self.end)
 
     def at(self, part: float) -> Point:
-        """Returns the point that lies this part of the way along, from 0 to 1."""
+        """Returns the point on the curve at the fraction `part`, where 0 is the start and 1 is the end."""
         weights = (1 - part) ** 2, 2 * part * (1 - part), part**2
         x, y = (sum(weight * point[axis] for weight, point in zip(weights, self, strict=True)) for axis in (0, 1))
         return round(x), round(y)
 
 
 def card_width(count: int, width: int) -> int:
-    """Returns the width of each of so many cards on a stage that is `WIDE` or `NARROW`."""
+    """Returns the width of one card, if `count` cards share a stage whose `width` is `WIDE` or `NARROW`."""
     if width == NARROW:
         return 234
     return 250 if count >= CROWD else 276
 
 
 class Seating:
-    """The boxes of cards that need these heights, on a stage of the width `WIDE` or `NARROW`.
+    """The positions of the cards on the stage.
 
-    A wide stage grows beyond that width if its rows need it.
+    `needed` has the height that each card needs, and `width` is `WIDE` or `NARROW`. A wide stage grows beyond that
+    width if its rows of cards need more room.
     """
 
     def __init__(self, needed: Sequence[int], width: int) -> None:
@@ -93,7 +94,10 @@ class Seating:
             self.height += 110
 
     def route(self, source: int, to: int) -> Route:
-        """Returns the way between two seats. The way back runs beside it."""
+        """Returns the curve that packets follow from the card at the seat `source` to the card at the seat `to`.
+
+        The curve for the opposite direction runs beside it.
+        """
         if source > to:
             return Route(*reversed(self._route(to, source, is_back=True)))
         return self._route(source, to, is_back=False)
@@ -122,7 +126,7 @@ class Seating:
         return _straight((sides[0], y), (sides[1], y))
 
     def _between_rows(self, one: Box, other: Box, is_back: bool) -> Route:
-        """Returns a way through the space between two rows: across it, or as a bow between two cards of one row."""
+        """Returns the curve between two cards that stand in rows: straight between rows, and a bow within one row."""
         middles = [(box.left + box.right) // 2 for box in (one, other)]
         if one.top != other.top:
             shift, lean = 55 if is_back else -55, max(-50, min(50, (middles[1] - middles[0]) // 8))

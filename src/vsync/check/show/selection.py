@@ -30,12 +30,12 @@ from vsync.traces.limits import DRAWN_EVENTS_MAX
 from vsync.traces.record import Record
 
 STEPS_AROUND: Final = 12
-"""How many steps to draw before and after a line."""
+"""The number of steps to draw before and after the line that the user gives with `--around`."""
 STEPS_AROUND_MARKED: Final = 3
 EVENTS_MAX: Final = 600
 """By default, an SVG file has no more events than this, unless its first step or its marked ones have more."""
 SHORT_STEPS: Final = 30
-"""The history of so many steps fits a screen."""
+"""A run with at most this many steps counts as short: its space-time diagram fits on a screen."""
 
 
 @attrs.frozen(kw_only=True)
@@ -48,25 +48,29 @@ class Part:
 
     @property
     def whole(self) -> bool:
-        """Whether no part was chosen."""
+        """Whether the user has chosen no particular part, so that the whole trace is drawn."""
         return self.first is None and self.last is None and self.around is None
 
     def among(self, lines: Sequence[int]) -> range:
-        """Returns the places of those of some ascending lines by which the part was chosen."""
+        """Returns the range of indexes in the sorted list `lines` whose lines this part selects.
+
+        A part that is given by `around` selects only that one line.
+        """
         first, last = self.around or self.first or 0, self.around or self.last
         return range(bisect_left(lines, first), len(lines) if last is None else bisect_right(lines, last))
 
 
 def is_in_line_order(header: Header) -> bool:
-    """Says whether the events of a trace have happened in the order of their lines, unlike those of joined logs."""
+    """Returns whether the events of a trace happened in the order of its lines. That is not so for joined logs."""
     return header.source.partition(",")[0] in OF_WHOLE_RUNS and JOINED not in header.configuration
 
 
 def as_it_ends(record: Record, header: Header, marked: Collection[int], stops: Collection[int] = ()) -> Record:
-    """Returns a run in which only those processes crash that fail. A trace calls every end of a process a crash.
+    """Returns a copy of a record in which orderly ends of processes no longer look like crashes.
 
-    Those on the lines `stops` merely stop, and the ends by which a simulation was shut down are left out. The events on
-    `marked` lines stay as they are.
+    A trace records every end of a process as a crash. Here the crashes on the lines `stops` become `Stopped` events,
+    and those caused by shutting down a simulation are removed. The events on the `marked` lines are left unchanged,
+    because they show a violation.
     """
     shut_down = header.configuration.get(SHUT_DOWN)
     if header.source.startswith(OF_NODES):
@@ -81,9 +85,12 @@ def as_it_ends(record: Record, header: Header, marked: Collection[int], stops: C
 
 
 def _stops_at_nodes(record: Record, *, may_be_shutdown: bool) -> set[int]:
-    """Returns the lines of the ends of processes that had asked to leave all their groups.
+    """Returns the lines of the crash events that are really orderly stops, in a trace that nodes have written.
 
-    If the trace `may_be_shutdown` without saying so, an end that no view ever shows is not taken for a crash either.
+    A process has stopped in an orderly way if it had asked to leave all its groups.
+
+    `may_be_shutdown` says that the run may have been shut down without a note in the header. In that case, an end also
+    counts as orderly if no group of the process installs a later view.
     """
     views: defaultdict[str, dict[str, int]] = defaultdict(dict)  # by process and group: the number of its last one
     latest = Counter[str]()
@@ -103,7 +110,11 @@ def _stops_at_nodes(record: Record, *, may_be_shutdown: bool) -> set[int]:
 
 
 def stops_in(lines: Iterable[tuple[int, Mapping[str, Any]]]) -> Iterator[int]:
-    """Yields the lines of a simulator's trace at which something shuts down by itself, as an excluded site does."""
+    """Yields the lines of the crash events in a simulator's trace that are voluntary shutdowns, and not injected
+    crashes.
+
+    For example, a site shuts itself down when it learns that it was excluded.
+    """
     is_forced = True  # by the present move, or by an earlier one that has planned the crash
     for number, line in lines:
         if "move" in line:
@@ -116,9 +127,10 @@ def stops_in(lines: Iterable[tuple[int, Mapping[str, Any]]]) -> Iterator[int]:
 def with_crashes(
     events: Sequence[ServiceEvent], record: Record, mechanism: Mechanism, names: Names
 ) -> list[ServiceEvent]:
-    """Returns the events of a group, and the end of each further process or site that is drawn with it.
+    """Returns a group's `events`, plus the crash of each other process or site that the group's picture shows.
 
-    A site without a member takes part in the protocols, so it has a card. That must not outlive it.
+    A site can take part in the protocols without having a member in the group, and so gets a card. That card must show
+    when the site has crashed.
     """
     drawn = {names.of(event.process) for event in events}
     for entry in mechanism.entries:
@@ -132,7 +144,11 @@ def with_crashes(
 
 
 def on_lines_of(mechanism: Mechanism, processes: Iterable[str], names: Names) -> Mechanism:
-    """Returns a mechanism in which the packets, notes and states of each site are those of its first process."""
+    """Returns a copy of `mechanism` in which each site's packets, notes and states are moved to the site's first
+    process.
+
+    The picture then needs no separate line for the site.
+    """
     hosts = {names.of(each.rpartition(".")[0]): names.of(each) for each in reversed([*processes])}
 
     def moved(entry: Entry) -> Entry:
@@ -147,7 +163,10 @@ def on_lines_of(mechanism: Mechanism, processes: Iterable[str], names: Names) ->
 
 
 def group_called(name: str, groups: Sequence[str], names: Names) -> str:
-    """Returns the group that the trace or the picture calls so. Raises InputError if there is none."""
+    """Returns the group among `groups` whose identifier or display name is `name`.
+
+    Raises InputError if there is none.
+    """
     if name in groups:
         return name
     for group in groups:
@@ -158,14 +177,20 @@ def group_called(name: str, groups: Sequence[str], names: Names) -> str:
 
 
 def first_group(groups: Sequence[str], found: Explanation | None) -> str | None:
-    """Returns the group to show first: that of the violation, or else the first of these. None is all of them."""
+    """Returns the group to show first: the group of the violation `found`, or without a violation the first of
+    `groups`.
+
+    None means that all groups are shown together, for a violation that is not confined to one of them.
+    """
     if not found or len(groups) == 1:
         return groups[0]
     return None if found.group not in groups or GUARANTEES[found.guarantee].across_groups else found.group
 
 
 def with_violation(outline: Outline, group: str | None, found: Explanation | None) -> Outline:
-    """Returns the events of a group, and the further ones on which a violation in that group rests."""
+    """Returns the outline of a group, extended by any other events that the violation `found` in that group
+    involves.
+    """
     if not found or group != found.group:
         return outline
     missing = [line for line in found.lines if outline.kinds[line] and not Part(around=line).among(outline.lines)]
@@ -173,7 +198,10 @@ def with_violation(outline: Outline, group: str | None, found: Explanation | Non
 
 
 def groups_for(part: Part, groups: dict[str | None, Outline]) -> list[str | None]:
-    """Returns those of the groups of which a part can be drawn, beginning with the ones that have its lines."""
+    """Returns the groups that a page offers for the chosen part of a trace, those with events in that part first.
+
+    For a range of lines, the groups without events in that range are left out.
+    """
     if part.whole or len(groups) == 1:
         return [*groups]
     having = [group for group, outline in groups.items() if part.among(outline.lines)]
@@ -183,7 +211,10 @@ def groups_for(part: Part, groups: dict[str | None, Outline]) -> list[str | None
 
 
 def part_of(index: StepIndex, part: Part) -> tuple[range, str]:
-    """Returns the steps of a part, and a note about the choice. Raises InputError if the part has no events."""
+    """Returns the range of steps that covers the chosen part of a trace, and a note such as "lines 10 to 90".
+
+    Raises InputError if the part has no events.
+    """
     lines, count = index.lines, index.count
     if part.whole or not lines:
         return range(count), ""
@@ -206,7 +237,11 @@ def part_of(index: StepIndex, part: Part) -> tuple[range, str]:
 
 
 def still_part_of(index: StepIndex, marks: Iterable[int]) -> tuple[Collection[int], str]:
-    """Returns the steps for a picture without a slider, which cannot have all of a long run, and a note."""
+    """Chooses the steps for a still picture, which cannot show all of a long run, and returns them with a note.
+
+    A short run is shown whole. Of a long run, the picture has the steps around the highlighted lines `marks`, or else
+    the beginning. The note tells the reader which part was chosen.
+    """
     if len(index.lines) <= EVENTS_MAX:
         return range(index.count), ""
     others = "--from, --to and --around choose other parts"
@@ -233,9 +268,10 @@ def refuse_too_many(events: int) -> None:
 
 
 def opening_step(model: Model, steps: Collection[int]) -> int:
-    """Returns which of these steps to show first.
+    """Returns the step, among `steps`, that the viewer shows first.
 
-    That is the end of the violation. Without one, a short run opens at its end, and a long one at its first failure.
+    If there is a violation, this is the step of its last event. Otherwise a short run opens at its last step, and a
+    long run at its first crash or exclusion, if it has one.
     """
     if marked := [step for line in model.marks if (step := model.step_of.get(line, -1)) in steps]:
         return max(marked)
@@ -246,9 +282,10 @@ def opening_step(model: Model, steps: Collection[int]) -> int:
 
 
 def without_setup(mechanism: Mechanism, events: Sequence[ServiceEvent]) -> tuple[Mechanism, str]:
-    """Returns a mechanism without the packets that only form the group, and a note if there are any.
+    """Returns a copy of `mechanism` without the packets that only form the group, and a note for the reader about them.
 
-    Those are the packets without a message that are sent before anything but joins has happened.
+    These packets carry no message, and are sent while nothing but joins has happened. If there are none, the note is
+    empty.
     """
     entries = mechanism.entries
     lines = {e.line for e in events if not isinstance(e, Installed | JoinAsked | Stated | Marked)}

@@ -1,6 +1,6 @@
-"""The marks, labels and arrows of the history, and the `Strips` in which it keeps them.
+"""The symbols, labels and arrows of the space-time diagram, and the `Strips` in which the diagram stores them.
 
-Each is drawn at the origin, because a long run has the same ones many times.
+Each shape is drawn at the origin, so that it can be cached: a long run has the same shapes many times.
 """
 
 import marshal
@@ -21,18 +21,19 @@ STRIP_WIDTH: Final = 2048
 
 
 class Strips:
-    """Keeps shapes by the strips of the history that they touch, so that a window need not look at all of them.
+    """Stores the shapes of a diagram in vertical strips, so that the shapes in a range of x positions are quick to
+    find.
 
-    They are compressed. As objects, they would take a third of all the memory that the page of a long run needs.
+    The shapes are compressed. As objects, they would take a third of all the memory that the page of a long run needs.
     """
 
     def __init__(self) -> None:
         self._count = 0
         self._packed: defaultdict[int, list[bytes]] = defaultdict(list)  # by strip: its shapes, by their numbers
-        self._unpacked: dict[bytes, dict[int, Shape]] = {}  # those of the last window, which the next one overlaps
+        self._unpacked: dict[bytes, dict[int, Shape]] = {}  # a cache for `between`, whose next range overlaps the last
 
     def add(self, shapes: Iterable[Shape]) -> None:
-        """Takes the next shapes."""
+        """Stores further shapes, each in every strip that it touches."""
         strips: defaultdict[int, dict[int, Shape]] = defaultdict(dict)
         for shape in shapes:
             self._count += 1
@@ -42,7 +43,9 @@ class Strips:
             self._packed[strip].append(zlib.compress(marshal.dumps(own), 1))
 
     def between(self, left: int, right: int) -> list[Shape]:
-        """Returns the shapes that reach between two x positions, in the order in which they were added."""
+        """Returns the shapes that overlap the x positions from `left` to `right`, in the order in which they were
+        added.
+        """
         strips = range(left // STRIP_WIDTH, right // STRIP_WIDTH + 1)
         packed = [each for strip in strips for each in self._packed.get(strip, ())]
         self._unpacked = {each: self._unpacked.get(each) or marshal.loads(zlib.decompress(each)) for each in packed}
@@ -54,7 +57,7 @@ class Strips:
 
 @cache
 def mark(kind: type, colour: int | None) -> str:
-    """Returns the mark of an event or a note. Each kind has its own shape."""
+    """Returns the SVG of the symbol for an event or a note of the class `kind`, centred on the origin."""
     shapes = {
         Multicasted: f'<circle class="multicast f{colour}" r="7"/>',
         Delivered: f'<circle class="deliver t{colour} s{colour} outlined" r="7.5"/>{tick(0, 0, f"s{colour}")}',
@@ -70,7 +73,11 @@ def mark(kind: type, colour: int | None) -> str:
 
 @lru_cache(maxsize=256)
 def beside(text: str, room: int, classes: str, side: int, reach: int | None) -> tuple[str, int, int]:
-    """Returns a label above (-1) or below (1) a mark, and its two ends. It is centred, or reaches so far left."""
+    """Returns the SVG of a label for a symbol at the origin, and the x positions of the label's left and right ends.
+
+    `side` is -1 for above the symbol and 1 for below. The text is shortened to `room` pixels. The label is centred if
+    `reach` is None, and otherwise extends `reach` pixels to the left.
+    """
     text = cut(text, room, SMALL, "bold" in classes)
     width = width_of(text, SMALL, "bold" in classes) // 2 * 2 + 2
     left = -(width // 2 if reach is None else min(reach, width - 2))
@@ -78,14 +85,19 @@ def beside(text: str, room: int, classes: str, side: int, reach: int | None) -> 
 
 
 def backed(left: int, top: int, width: int, text: str, classes: str) -> str:
-    """Returns a label on a patch of paper, which keeps it legible where arrows pass."""
+    """Returns the SVG of a label on a rectangle in the background colour, which keeps it legible where arrows cross
+    it.
+    """
     backing = f'<rect class="patch" x="{left}" y="{top}" width="{width}" height="17"/>'
     return backing + text_at(left + width // 2, top + 13, text, f"label small middle {classes}")
 
 
 @lru_cache(maxsize=8192)
 def arrow(dx: int, dy: int, colour: int | None, fate: Fate, has_message: bool, is_minor: bool) -> tuple[str, str]:
-    """Returns the classes and the SVG of the arrow of a packet. It stops short of the mark at which it arrives."""
+    """Returns the CSS classes and the SVG of a packet's arrow from the origin to (`dx`, `dy`).
+
+    The arrow of a packet that arrives stops a little short, to leave room for the symbol at its tip.
+    """
     line, head = "wire", "head"
     if colour is not None:
         line, head = f"wire s{colour}{' carries' * has_message}", f"f{colour}"

@@ -1,4 +1,6 @@
-"""What lasts along a line of the history: the life of a process, a flush, and the wait of a held-back message."""
+"""Draws the intervals (*spans*) along a process's line: its lifetime, its flushes, and the waits of held-back
+messages.
+"""
 
 from collections import defaultdict
 from collections.abc import Callable
@@ -10,10 +12,16 @@ from vsync.check.show.model import ProcessState
 FLUSHES, HOLDS, LINES, ARROWS, MARKS = range(5)
 """The layers of the history, from the bottom up."""
 STRIPES: Final = {"stripe 1": -5, "stripe 2": 1, "stripe 3": -9, "stripe 4": 5}
-"""Where the stripes of held-back messages lie, relative to the line. Only the card tells of further messages."""
+"""The vertical offsets, from a process's line, of the stripes that show held-back messages.
+
+If more messages are held back than there are stripes, only the process's card shows the rest.
+"""
 
 Shape = tuple[int, int, int, *tuple[str, ...]]
-"""A layer of the history, a left and a right end, and the pieces of SVG between them. Many shapes share a piece."""
+"""One shape of the diagram: its layer, the x positions of its left and right ends, and then its pieces of SVG.
+
+The SVG is split into pieces so that many shapes can share the same strings.
+"""
 
 
 class _Span(NamedTuple):
@@ -22,7 +30,7 @@ class _Span(NamedTuple):
 
 
 class Spans:
-    """Follows the state of each process, and adds each span to `shapes` when it ends."""
+    """Tracks the intervals along each process's line, such as a flush, and appends each to `shapes` when it ends."""
 
     def __init__(self, shapes: list[Shape], colour_of: Callable[[str], int]) -> None:
         self._shapes, self._colour_of = shapes, colour_of
@@ -30,7 +38,10 @@ class Spans:
         self._causes: dict[int, object] = {}  # by line: the part of the last state on which its spans depend
 
     def update(self, x: int, y: int, state: ProcessState) -> None:
-        """Takes the state that the process on a line has from x on."""
+        """Records that the process whose line is at the height `y` has `state` from `x` on.
+
+        This opens and closes intervals.
+        """
         if (cause := (state.status, state.is_flushing, state.inside.waiting)) == self._causes.get(y):
             return
         self._causes[y], spans, wanted = cause, self._open[y], self._wanted(y, state)
@@ -40,13 +51,16 @@ class Spans:
             spans.setdefault(kind, _Span(x, message))
 
     def end_all(self, x: int) -> None:
-        """Ends what still lasts at the end of the history."""
+        """Closes all intervals that are still open, at the x position where the diagram ends."""
         for y, spans in self._open.items():
             for kind in [*spans]:
                 self._end(y, kind, x)
 
     def _wanted(self, y: int, state: ProcessState) -> dict[str, str]:
-        """Returns the kinds of spans that a process has now; a stripe with its message."""
+        """Returns the intervals that should be open for a process in `state`: "life", "flush" and stripes.
+
+        Each stripe maps to the name of its held-back message, and the other kinds map to "".
+        """
         if state.is_gone:
             return {}
         spans = {"life": "", "flush": ""} if state.is_flushing else {"life": ""}

@@ -2,7 +2,7 @@
 
 The picture of a step consists of *layers*, pieces of SVG that are joined in the order of their names: the links, the
 frame and the rows of each card, and the packets on each link. For each step, only the layers that it changes are
-drawn. So a page needs no drawing code of its own, and that of a long run is small and soon written.
+drawn. So a page needs no drawing code of its own, and even the page of a long run is small and quick to write.
 """
 
 from collections.abc import Iterator
@@ -15,7 +15,10 @@ from vsync.check.show.seating import Box, Seating, card_width
 
 
 class Stage:
-    """Draws these steps of a run, for a stage of this width, with cards of at least this height."""
+    """Draws the cards of the processes and the packets between them, for each step in the range `steps`.
+
+    `width` is `WIDE` or `NARROW`. `card_height` is the minimum height of a card.
+    """
 
     def __init__(self, model: Model, width: int, steps: range, card_height: int = 0) -> None:
         self._model, self._steps, self._changes = model, steps, model.changes_in(steps)
@@ -33,7 +36,7 @@ class Stage:
         self.seating = Seating(heights, width)
 
     def changes(self) -> Iterator[Layers]:
-        """Yields the layers that each step changes. For the first, these are all."""
+        """Yields, for each step, the SVG of the layers that the step changes. The first step has all layers."""
         network, processes, frames = Network(self._model, self.seating), dict[int, ProcessState](), dict[int, object]()
         all_queues = self._model.queues_in(self._steps)
         for change, queues, all_rows in zip(self._changes, all_queues, self._rows, strict=True):
@@ -49,7 +52,10 @@ class Stage:
             yield layers
 
     def _content(self, state: ProcessState) -> Content:
-        """Returns the rows of a card. They are drawn once for all members that have the same."""
+        """Returns the SVG of a card's rows, and its height.
+
+        The result is cached, since members often have equal rows.
+        """
         host = self._model.mechanism.hosts.get(state.name)
         # The model keeps each `inside`, so its identity can stand for it.
         key = host, state.status, state.delivered, state.deliveries, state.given, state.facts, id(state.inside)
@@ -59,7 +65,10 @@ class Stage:
         return content
 
     def _frame(self, seat: int, state: ProcessState) -> str:
-        """Returns the beginning of a card's group of elements. Its rows end that."""
+        """Returns the SVG that opens a card's `<g>` element and draws its frame.
+
+        The SVG of the card's rows closes the element.
+        """
         box = self.seating.boxes[seat]
         return (
             f'<g class="process" data-process={quoteattr(state.name)} transform="translate({box.left} {box.top})">'
@@ -67,7 +76,10 @@ class Stage:
         )
 
     def _hosts(self, processes: dict[int, ProcessState]) -> str:
-        """Returns a panel behind the cards of each shared computer, unless another card stands between them."""
+        """Returns the SVG of a background panel around the cards of the processes that share a computer.
+
+        A panel is left out if it would overlap the card of another process.
+        """
         seats, boxes, shared = self._model.seats, self.seating.boxes, dict[str, list[Box]]()
         for seat, state in processes.items():
             if (host := self._model.mechanism.hosts.get(state.name, "")) in seats:

@@ -1,8 +1,9 @@
 """Divides a run into the steps of the viewer's slider.
 
-With a mechanism, a step is one input to one process and all that it causes. Without, it is one moment
-(`vsync.check.show.moments`), and a packet is made up for the way from each multicast to each of its deliveries.
-If a terminal can tell the run, too, the steps are its steps (`vsync.check.narration.steps`).
+With a mechanism (the packets and internal steps of a run), a step is one input to one process and all that it causes.
+Without a mechanism, a step is one moment (`vsync.check.show.moments`), and a packet is invented to connect each
+multicast with each of its deliveries. If `vsync replay` narrates the run, the viewer uses the steps of that narration
+(`vsync.check.narration.steps`).
 """
 
 from bisect import bisect_left, bisect_right
@@ -27,14 +28,14 @@ from vsync.traces.record import Record
 
 @attrs.frozen(eq=False)
 class Sending:
-    """A packet leaves its sender. The packet itself stands for its arrival or its loss."""
+    """The sending of a packet, as an item of a step. A bare `Packet` in a step stands for the arrival or the loss."""
 
     packet: Packet
 
 
 @attrs.frozen(kw_only=True, eq=False)
 class Exclusion:
-    """The end of a process that recorded no crash, at the view that excludes it."""
+    """The end of a process that has recorded no crash, drawn when the view with the number `view` excludes it."""
 
     process: str
     view: int
@@ -53,29 +54,33 @@ Item = ServiceEvent | Note | Sending | Packet | Exclusion
 
 @attrs.define(kw_only=True, eq=False)
 class Step:
-    """What happens in one step, the processes whose protocol state it changes, and the links that are held then."""
+    """One step of the viewer's slider.
+
+    `items` has what happens in the step. `insides` has the new protocol state of each process whose state changes.
+    `held` has the links that are paused during the step.
+    """
 
     items: list[Item]
     insides: Mapping[str, Inside] = attrs.field(factory=dict)
     held: frozenset[Link] = frozenset()
     caption: str = ""
     number: int | None = None
-    """The number that it has in a terminal, if a terminal can tell the run."""
+    """The number of this step in the narration that `vsync replay` prints, if the run has one."""
     moment: float = 0
-    """Without a mechanism: its place in time."""
+    """If the run has no mechanism: the number (moment) by which the steps are sorted in time."""
     end: int = 0
-    """The index after its last entry in the mechanism."""
+    """If the run has a mechanism: the index in `Mechanism.entries` just after this step's last entry."""
     flushing: dict[str, bool] = attrs.field(factory=dict)
     """Without a mechanism: the processes that begin to flush (True), and those that end it (False)."""
 
     @property
     def events(self) -> list[ServiceEvent]:
-        """Its service events."""
+        """The service events of this step, without its packets, notes and exclusions."""
         return [item for item in self.items if not isinstance(item, (Packet, Sending, Note, Exclusion))]
 
     @property
     def is_only_acknowledgements(self) -> bool:
-        """Whether nothing is left of it when acknowledgements are hidden."""
+        """Whether this step would show nothing if acknowledgements were hidden."""
         for item in self.items:
             if not getattr(item.packet if isinstance(item, Sending) else item, "is_acknowledgement", False):
                 return False
@@ -83,14 +88,18 @@ class Step:
 
 
 def process_of(item: Item) -> str:
-    """Returns the process at which something happens."""
+    """Returns the process at which an item of a step happens: for a packet the receiver, and for a `Sending` the
+    sender.
+    """
     if isinstance(item, Sending):
         return item.packet.source
     return item.to if isinstance(item, Packet) else item.process
 
 
 def steps_in_real_time(events: Sequence[ServiceEvent], mechanism: Mechanism) -> list[Step]:
-    """Returns a step for each move of a mechanism in which something is drawn."""
+    """Divides a run into steps by its mechanism: one step for each move (an input with its effects) that shows
+    anything.
+    """
     by_line, entries = {event.line: event for event in events}, mechanism.entries
     sent_after: defaultdict[int, list[Item]] = defaultdict(list)
     for entry in entries:
@@ -120,14 +129,18 @@ def steps_in_real_time(events: Sequence[ServiceEvent], mechanism: Mechanism) -> 
 
 
 def without_earlier_views(step: Step) -> Step:
-    """Returns the step that stands for a scenario's setup, with only the views in which the scenario begins."""
+    """Returns a copy of a step with only each process's last install in each group.
+
+    It is used for step 0, which stands for the setup of a scenario, to show only the views in which the scenario
+    begins.
+    """
     latest = {(item.process, item.group): item for item in step.items if isinstance(item, Installed)}
     items = [item for item in step.items if not isinstance(item, Installed) or item in latest.values()]
     return attrs.evolve(step, items=items)
 
 
 def moments_of(outline: Outline, flushes: Sequence[Flush], names: Names, *, in_line_order: bool) -> Sequence[int]:
-    """Returns for each line the moment of its event."""
+    """Returns, for each line, the number (moment) of its event: by the order of the lines, or else by logical time."""
     if in_line_order:
         return moments_by_line(outline, [each.begins for each in flushes])
     logs = outline.logs
@@ -145,9 +158,12 @@ def steps_of_events(
     told: Sequence[ToldStep] = (),
     moments: Sequence[int] | None = None,
 ) -> list[Step]:
-    """Returns the steps that are `told`; or else one for each moment, and one between two if flushes begin there.
+    """Divides the service events of a run into steps, when the run's packets are not known.
 
-    If the events are an excerpt of a run, `moments` are those that they have in all of it.
+    If narrated steps are given in `told`, the events are assigned to these. Otherwise there is one step for each
+    moment, and an extra step between two moments where flushes begin.
+
+    If `events` is only an excerpt of a run, `moments` must give the moment that each line has in the whole run.
     """
     steps: dict[float, Step] = {k: Step(items=[], caption=s.caption, number=s.number) for k, s in enumerate(told)}
     starts = [step.line for step in told]
@@ -204,9 +220,11 @@ def _add_flushes(
     step_with: Callable[[int], int] | None,
     names: Names,
 ) -> None:
-    """Lets each flush begin in the step with its line, or else just before the next event.
+    """Adds the beginning and the end of each flush to `steps`.
 
-    In logical time, that is the next event of its own process: the lines of the others say nothing about the order.
+    In a narrated run, `step_with` gives the step that contains the flush's line. Otherwise the flush begins just before
+    the next event. In logical time, that means the next event of the flushing process, because the lines of other
+    processes say nothing about the order.
     """
     lines_of: defaultdict[str, list[int]] = defaultdict(list)
     for event in events:
@@ -249,10 +267,10 @@ def _way(sender: str, line: int, delivery: Delivered) -> Packet:
 
 
 def _exclusions(events: Sequence[ServiceEvent], group: str | None) -> dict[str, Installed]:
-    """Returns, for each process that stops without a crash or a leave, the first install of a view that excludes it.
+    """Finds the processes that vanish without a crash or a leave, as a killed process does in a trace.
 
-    That is how a killed process appears in a trace. One that has installed a later view on the other side of a
-    partition is still running.
+    Returns, for each such process, the first install of a view that excludes it. A process is not included if it has
+    installed a later view itself, since it is still running on the other side of a partition.
     """
     current: dict[tuple[str, str], View] = {}
     dropped: list[tuple[str, View, Installed]] = []

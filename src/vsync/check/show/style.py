@@ -49,9 +49,10 @@ _RULES: Final = Template("""
 
 
 def rules(palette: dict[str, str], scope: str) -> str:
-    """Returns the style sheet for the pictures that the selector `scope` finds.
+    """Returns the CSS for the pictures that match the selector `scope`, in the colours of `palette`.
 
-    For the colour with the number n, the class `fn` fills with it, `sn` strokes with it, and `tn` fills with its tint.
+    For the message colour with the number n, the class `fn` fills with that colour, `sn` strokes with it, and `tn`
+    fills with its tint.
     """
     colours = zip(palette["strong"].split(), palette["tint"].split(), strict=True)
     of_messages = "".join(
@@ -62,7 +63,10 @@ def rules(palette: dict[str, str], scope: str) -> str:
 
 
 def page_rules() -> str:
-    """Returns the style sheet of a page: both palettes, also as variables for its other parts."""
+    """Returns the CSS for the pictures on a page, in the light and the dark palette.
+
+    The colours are also defined as CSS variables, for the other parts of the page.
+    """
     sheets = []
     for root, palette in ((":root", LIGHT), (":root.dark", DARK)):
         variables = "".join(f"--{name}: {colour}; " for name, colour in palette.items() if " " not in colour)

@@ -33,13 +33,13 @@ def as_file(
     history_first: bool = False,
     with_stage: bool = True,
 ) -> str:
-    """Returns the picture of a run.
+    """Returns the text of an SVG file with a still picture of a run.
 
     Args:
         model: The run.
         title: The heading.
         explanation: The violation that the picture is to explain.
-        shown: The steps that the history has; by default all.
+        shown: The steps to draw in the space-time diagram (the history); by default all.
         step: The step that the stage shows; by default the one at which a page opens.
         history_first: Whether the history stands above the stage.
         with_stage: If false, the picture has only the history.
@@ -72,7 +72,7 @@ def as_file(
 
 
 class _Sheet:
-    """Puts the parts of a picture below each other."""
+    """Stacks the parts of a still picture from top to bottom. `y` is the height used so far."""
 
     def __init__(self, width: int) -> None:
         self.width, self.y = width, MARGIN - 6
@@ -114,7 +114,10 @@ class _Sheet:
 
 
 def _changes(model: Model, steps: Collection[int]) -> Iterator[tuple[str, str]]:
-    """Yields what each step of a model's counterexample changes, since a still picture has no caption for each."""
+    """Yields a sentence for each step of a TLA+ counterexample that says which variables it changes, with CSS classes.
+
+    A still picture lists these sentences, because it cannot show a caption for each step.
+    """
     for step in sorted(steps):
         for event in model.steps[step].events:
             if isinstance(event, Marked) and isinstance(event.label, list) and event.label[1:]:

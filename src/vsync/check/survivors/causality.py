@@ -1,9 +1,11 @@
 """Conflicts of FIFO and causal order: a process has delivered a message, and still lacks one that precedes it.
 
-It can neither deliver the earlier message, which would be out of order, nor leave its view without it.
+The process cannot deliver the earlier message, which would be out of order. Nor can it leave its view without that
+message.
 
-Each set of lacking messages gets a bit. One pass over the logs, from the first lacking message on, carries these bits
-from causes to their effects.
+To find the later messages, each set of undelivered messages gets a bit. One pass over the logs, from the first
+undelivered message on, propagates these bits from causes to their effects. An *effect* of a message is any message that
+causally follows it.
 
 Spec: Survivors (ReliableFIFOAtEnd, ReliableCausalAtEnd, CausalAtEnd, CausalAcrossPrimitivesAtEnd).
 """
@@ -28,11 +30,18 @@ ORDERED_WITH: Final = {
     UNIFORM: (ABCAST, UNIFORM, GBCAST),
     GBCAST: PRIMITIVES,
 }
-"""For each primitive, those that it is ordered with. Spec: Survivors!AreOrdered."""
+"""For each primitive, the primitives whose messages must be delivered in FIFO and causal order with its own.
+
+Spec: Survivors!AreOrdered.
+"""
 
 
 class _Lack(NamedTuple):
-    """A process lacks the `causes`; it must not have delivered an effect of one of these `primitives`."""
+    """A set of messages (`causes`) that the process of `log` has not delivered.
+
+    `guarantee` is violated if the process has delivered a message that causally follows one of the `causes`, and that
+    was multicast with one of the `primitives`.
+    """
 
     guarantee: str
     group: str
@@ -40,7 +49,7 @@ class _Lack(NamedTuple):
     causes: set[int]
     primitives: tuple[str, ...]
     effects: Container[int] | None
-    """The effects that count, if not all do."""
+    """If not None, only the messages in this set count as such later messages."""
 
 
 def conflicts(end: End) -> Iterator[Conflict]:
@@ -64,7 +73,7 @@ def conflicts(end: End) -> Iterator[Conflict]:
 def _by_primitive(
     end: End, guarantee: str, group: str, log: Log, causes: set[int], effects: Container[int] | None
 ) -> Iterator[_Lack]:
-    """Splits lacking messages into sets that must precede the same primitives, and returns a lack for each."""
+    """Splits the undelivered messages `causes` into `_Lack`s, by the primitives with which each message is ordered."""
     alike: defaultdict[tuple[str, ...], set[int]] = defaultdict(set)
     for m in causes:
         alike[ORDERED_WITH[PRIMITIVES[end.primitives[m]]]].add(m)
@@ -72,11 +81,15 @@ def _by_primitive(
 
 
 def _skipped(end: End, last: LastView, span: Span, lacking: set[int], senders: list[Span]) -> Iterator[Conflict]:
-    """Yields a conflict if the process of a span lacks a message, and has a later one of the same sender."""
+    """Yields a FIFO conflict if the process of `span` has skipped one message of a sender, and delivered a later one.
+
+    `lacking` has the view's messages that the process has not delivered. `senders` are the spans of all processes in
+    that view.
+    """
     for sender in senders:
         if lacking.isdisjoint(sender.sent):
             continue
-        skipped: dict[str, int] = {}  # by primitive: the first lacking message that precedes later ones of it
+        skipped: dict[str, int] = {}  # by primitive: the first undelivered message that must precede its messages
         for m in dropwhile(lambda m: m not in lacking, sender.sent):
             primitive = PRIMITIVES[end.primitives[m]]
             if m in lacking:
@@ -99,7 +112,7 @@ def _has_a_gap(log: Log) -> str:
 
 
 class _Cursor(NamedTuple):
-    """How far the pass has come in one log."""
+    """The point in one process's log that the pass which propagates causality has reached."""
 
     log: Log
     delivered: int  # how many of its deliveries are passed
@@ -108,9 +121,10 @@ class _Cursor(NamedTuple):
 
 
 class _Clue(NamedTuple):
-    """An event of a sender, before a multicast, through which a lacking message may have caused that multicast.
+    """A candidate for the previous link in the causal chain from an undelivered message to a later multicast.
 
-    The fields are in the order of preference: the least clue is the lacking message itself, or else the earliest.
+    The link is an earlier multicast or delivery by the sender of that later multicast. Clues compare by their fields,
+    and the least clue is preferred: an event of the undelivered message itself, or else the earliest event.
     """
 
     is_indirect: bool
@@ -120,9 +134,10 @@ class _Clue(NamedTuple):
 
 
 class _Futures:
-    """Finds the messages that lacking ones may have caused.
+    """Finds the messages that causally follow undelivered messages, and reports those that were delivered too early.
 
-    A set of lacks is an integer, in which bit i stands for ``lacks[i]``. Messages with an empty set are left out.
+    A set of `_Lack`s is stored as an integer, in which bit i stands for ``lacks[i]``. Messages with an empty set are
+    left out of the dicts.
     """
 
     def __init__(self, end: End, lacks: list[_Lack]) -> None:
@@ -131,17 +146,24 @@ class _Futures:
         for number, lack in enumerate(lacks):
             for m in lack.causes:
                 self.own[m] |= 1 << number
-        # Nothing before the first multicast of a lacking message is its effect, if the positions are in causal order.
+        # If the positions are in causal order, the pass can begin at the first multicast of an undelivered message,
+        # because no earlier event can be its effect.
         self.start = min(map(self._first_cause_in, end.logs)) if end.in_order else 0
         self.past: dict[int, int] = {}  # by message: the lacks that have a cause in its causal past
         self._spread()
 
     def _first_cause_in(self, log: Log) -> float:
-        """Returns the position at which a process first multicasts a message that somebody lacks."""
+        """Returns the position in `log` of the first multicast of a message that some process lacks, or infinity if
+        none.
+        """
         return next((line for line, m in zip(log.sent.lines, log.sent.messages, strict=True) if m in self.own), inf)
 
     def _spread(self) -> None:
-        """Fills `past`. A log waits at a delivery until the pass has reached that message's multicast."""
+        """Computes `past`, which says for each message which undelivered messages causally precede it.
+
+        The logs are traversed in causal order: the traversal of a log pauses at a delivery until the multicast of that
+        message has been visited.
+        """
         logs, own, past = self.end.logs, self.own, self.past
         to_come = bytearray(len(self.end.primitives))  # by message: 1 until its multicast is passed
         for log in logs:
@@ -173,7 +195,10 @@ class _Futures:
                     sent += 1
 
     def conflicts(self) -> Iterator[Conflict]:
-        """Yields a conflict for each guarantee and group where a process has delivered an effect of what it lacks."""
+        """Yields a conflict where a process has delivered a message, but lacks one that causally precedes it.
+
+        There is at most one conflict for each guarantee and group.
+        """
         past, reported = self.past, set[tuple[str, str]]()
         numbers_by_log: defaultdict[Log, list[int]] = defaultdict(list)
         for number, lack in enumerate(self.lacks):
@@ -189,12 +214,19 @@ class _Futures:
                         yield self._conflict(lack, bit, m)
 
     def _must_follow(self, lack: _Lack, effect: int) -> bool:
-        """Says whether the guarantee orders this effect after the lacking messages."""
+        """Returns whether the guarantee of `lack` requires the message `effect` to be delivered after the lacking
+        messages.
+        """
         is_ordered = PRIMITIVES[self.end.primitives[effect]] in lack.primitives
         return is_ordered and (lack.effects is None or effect in lack.effects)
 
     def _conflict(self, lack: _Lack, bit: int, effect: int) -> Conflict:
-        """Follows the bit back from the effect to a cause, and puts that chain into words."""
+        """Builds the conflict for a message, `effect`, that was delivered although an earlier message in `lack` was
+        not.
+
+        The conflict's sentence describes the causal chain between the two messages. The chain is found by following
+        `bit`, which stands for `lack`, backwards from `effect`.
+        """
         m, steps, passed = effect, list[Words](), set[int]()
         while m not in lack.causes and m not in passed:
             passed.add(m)

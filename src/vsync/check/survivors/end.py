@@ -20,13 +20,17 @@ from vsync.traces.spans import Span, by_view
 
 
 class Name(NamedTuple):
-    """A part of a sentence that stands for the name of a message."""
+    """A placeholder in the sentence of a conflict, which is later replaced by the name of the message with this
+    number.
+    """
 
     message: int
 
 
 class Line(NamedTuple):
-    """A part of a sentence that stands for the line of the event at a position of a log."""
+    """A placeholder in the sentence of a conflict, which is later replaced by the line of the event at this
+    position.
+    """
 
     position: float
 
@@ -35,7 +39,11 @@ Words = list[str | Name | Line]
 
 
 class Conflict(NamedTuple):
-    """A guarantee is violated by what the `sentence` says, `unless` the logs lack something."""
+    """A state at the end of the logs from which the survivors cannot continue without violating `guarantee`.
+
+    `sentence` describes the state. `unless` says what would excuse it if the logs were incomplete, as in "q has failed
+    or left".
+    """
 
     guarantee: str
     group: str
@@ -51,31 +59,35 @@ class LastView:
     spans: list[Span]
     """The spans of all processes that have installed this view."""
     open: list[Span]
-    """The spans of the processes that are still in it and have not crashed."""
+    """The spans of the processes that are still in this view at the end of their logs, and have not crashed."""
     alive: list[Span] = attrs.field(factory=list)
     """The open spans of the survivors: the processes that no later view of any group has excluded."""
 
     def ahead(self, survivors: Iterable[Span]) -> list[Span]:
-        """Returns the spans that have ended in a view with one of these survivors. Spec: Survivors!Ahead."""
+        """Returns the spans of the processes that went on from this view to a view that includes one of the
+        `survivors`.
+
+        Spec: Survivors!Ahead.
+        """
         names = {span.log.name for span in survivors}
         return [s for s in self.spans if isinstance(s.end, Installed) and not names.isdisjoint(s.end.view.members)]
 
 
 class _Peer(NamedTuple):
-    """A span whose messages a survivor may need."""
+    """A span, usually of another process, whose messages a survivor may still have to deliver."""
 
     span: Span
-    is_ahead: bool  # whether it has ended in a view that has the survivor as a member
+    is_ahead: bool  # whether the span's process went on to a view that includes the survivor
 
 
 class End:
-    """The end of some logs.
+    """The state at the end of a trace's logs: the last views, their survivors, and the messages still due at each.
 
     Args:
         logs: The logs. Their "lines" are positions, which need only increase within each log.
         groups: The spans of each group.
         primitives: For each message, its index in `PRIMITIVES`.
-        ending: What else is known about the end.
+        ending: Further facts about the logs, such as whether they are complete, and which processes have crashed.
         in_order: Whether the position of each multicast is before those of its deliveries.
     """
 
@@ -102,7 +114,7 @@ class End:
         for last in self.last_views:
             last.alive = [span for span in last.open if span.log not in excluded]
         self.due: dict[Span, set[int]] = {}
-        """What survivors have yet to deliver in each of their groups, if anything. Spec: Survivors!Due."""
+        """By the span of each survivor: the messages that it has yet to deliver, if any. Spec: Survivors!Due."""
         alive = {span for last in self.last_views for span in last.alive}
         self._memberships = {group: _memberships(spans) for group, spans in self.views.items()}
         self._told_safe = {group: [span for span in spans if span.safe] for group, spans in groups.items()}
@@ -111,11 +123,16 @@ class End:
                 self._note_due(last, alive)
 
     def flags(self, *primitives: str) -> bytes:
-        """Returns for each message whether it was multicast with one of these primitives."""
+        """Returns one byte for each message number: 1 if the message was multicast with one of `primitives`, and else
+        0.
+        """
         return self.primitives.translate(bytes(each in primitives for each in PRIMITIVES).ljust(256, b"\0"))
 
     def _last_views(self, group: str) -> Iterator[LastView]:
-        """Yields the views of a group that a process is still in. Components may give theirs the same number."""
+        """Yields each view of `group` in which some process still is at the end of its log.
+
+        Two sides of a partition may give their views the same number. Such views are distinguished by their members.
+        """
         for number, spans in self.views[group].items():
             if number and any(map(self._is_open, spans)):
                 alike: defaultdict[frozenset[str], list[Span]] = defaultdict(list)
@@ -129,19 +146,24 @@ class End:
         return span.end is None and span.log.name not in self.ending.crashed
 
     def _excluded(self, group: str) -> Iterator[Span]:
-        """Yields the open spans whose processes a later view has excluded. Spec: Survivors!IsExcluded."""
+        """Yields the spans of processes whose logs end in a view of `group`, but which a later view has excluded.
+
+        Spec: Survivors!IsExcluded.
+        """
         views, spans = self.views[group], self.groups[group]
         latest = max(views, default=0)
         behind = [s for s in spans if 0 < s.view.id < latest and self._is_open(s)]
         if not behind:
             return
         moved = {span.next for span in spans if span.view is not NO_VIEW}
-        # By view number: who has come to it from no view, and the member sets that have that number.
+        # By view number: the processes that joined in that view, and the member sets of the views with that number.
         newcomers = {number: {s.log.name for s in own if s not in moved} for number, own in views.items()}
         members = {number: {frozenset(view.members) for view in {s.view for s in own}} for number, own in views.items()}
-        # A view excludes it only if a companion has moved there. A view of newcomers is a second primary.
+        # A later view excludes a process only if one of its companions (a process that shared a view with it) has moved
+        # into that view. A view that consists of newcomers is a second primary component instead.
         within: defaultdict[str, list[tuple[int, frozenset[str]]]] = defaultdict(list)  # by process: its views
-        moves: defaultdict[str, list[tuple[int, frozenset[str]]]] = defaultdict(list)  # those where it is no newcomer
+        # By process: the views it moved into.
+        moves: defaultdict[str, list[tuple[int, frozenset[str]]]] = defaultdict(list)
         for number, alike in members.items():
             for each in alike:
                 for name in each:
@@ -159,7 +181,7 @@ class End:
                 yield span
 
     def _note_due(self, last: LastView, alive: set[Span]) -> None:
-        """Notes what each survivor of a view has yet to deliver."""
+        """Records in `due` which messages each survivor of the view `last` has yet to deliver."""
         number = last.spans[0].view.id
         stable = {m for span in self._told_safe[last.group] if span.view.id >= number for m in span.safe}
         # What a survivor needs depends only on its peers, and most survivors have the same.
@@ -175,10 +197,11 @@ class End:
                 self.due[span] = due
 
     def _needed(self, peers: Iterable[_Peer], alive: set[Span], stable: set[int]) -> Iterator[Sequence[int]]:
-        """Yields the messages of these peers that a survivor needs.
+        """Yields lists of the messages that a survivor must deliver because of what its `peers` have done.
 
-        Of another survivor or a process that is ahead, it needs all deliveries. Of one that has failed, it needs only
-        the uniform ABCASTs and what was reported as stable.
+        If a peer is another survivor, or went on to a view with the survivor, all of the peer's deliveries are
+        required. So are the multicasts of another survivor. If a peer has failed, only its uniform ABCASTs and the
+        messages in `stable` are required.
         """
         unpromised = self.ending.unpromised
         for span, is_ahead in peers:
@@ -193,7 +216,7 @@ class End:
 
 
 def _memberships(views: dict[int, list[Span]]) -> defaultdict[str, list[Span]]:
-    """Returns for each process that is still in a view the spans of the later views that have it as a member."""
+    """Returns, for each process whose log ends in a view, the spans of the later views that list it as a member."""
     behind = {span.log.name: number for number, spans in reversed(views.items()) for span in spans if not span.end}
     found: defaultdict[str, list[Span]] = defaultdict(list)
     for number, spans in views.items():
@@ -225,7 +248,9 @@ class MessageSet:
         return isinstance(m, int) and 0 <= m - self._first < len(self._marks) and bool(self._marks[m - self._first])
 
     def lacking_at(self, span: Span) -> set[int]:
-        """Returns the messages of the set that the process of a span has delivered neither in it nor elsewhere."""
+        """Returns the messages in this set that the process of `span` has never delivered, in that span or in any
+        other.
+        """
         marks, first, lacking = self._marks[:], self._first, set[int]()
         size = len(marks)
         if not size:
@@ -243,16 +268,18 @@ class MessageSet:
 
 
 def mention(column: Column, m: int) -> Words:
-    """Returns the name of a message, and the line of its event in a column."""
+    """Returns the words that name the message `m` with the line of its event in `column`, as in "m1 (line 7)"."""
     return [Name(m), " (", Line(column.lines[column.messages.index(m)]), ")"]
 
 
 def one_has_failed(logs: Iterable[Log]) -> str:
-    """Returns the excuse that one of these processes is gone."""
+    """Returns the text for `Conflict.unless` that says that one of these processes is gone: "p or q has failed or
+    left".
+    """
     return f"{enumerated(logs, 'or')} has failed or left"
 
 
 def enumerated(logs: Iterable[Log], conjunction: str) -> str:
-    """Returns the names of these processes as a list in a sentence."""
+    """Joins the names of the processes of `logs` for use in a sentence, as in "p, q and r"."""
     *others, last = sorted({log.name for log in logs})
     return f"{', '.join(others)} {conjunction} {last}" if others else last

@@ -85,7 +85,7 @@ class _MessageNumbers:
 
 
 class _GrowingSpan(Span):
-    """A span to which messages are appended one at a time."""
+    """A `Span` whose messages are stored in lists, so that they can be appended one at a time."""
 
     __slots__ = ()
     sent: list[int]
@@ -98,7 +98,7 @@ class _GrowingSpan(Span):
 
 
 class _Process:
-    """Adds the events of one process to its log, and to its current span in each of the event's groups."""
+    """Builds the log and the spans of one process from its events, which are passed in one at a time."""
 
     def __init__(self, log: Log) -> None:
         self.log = log
@@ -126,7 +126,10 @@ class _Process:
                 span.safe.append(message)
 
     def begins_span(self, change: Installed | Left) -> Span:
-        """Ends the current span in the group, and returns the next one. The span after a leave has no view."""
+        """Ends the process's current span in the group of `change`, and returns the new span that begins there.
+
+        The span that begins with a leave has no view.
+        """
         span = _GrowingSpan(self.log, change)
         if previous := self._current_spans.get(change.group):
             previous.end, previous.next = change, span
@@ -134,13 +137,19 @@ class _Process:
         return span
 
     def crashes(self, crash: Crashed) -> None:
-        """Ends the current span in every group. The log has only the events about messages."""
+        """Ends the process's current span in every group.
+
+        The crash is not added to the log, which has only messages.
+        """
         for span in self._current_spans.values():
             span.end = crash
 
 
 def _as_violation(conflict: Conflict, observed: Sequence[Placed], message_names: Sequence[str]) -> Violation:
-    """Writes out the sentence of a conflict. The violation is reported at the last line that the sentence names."""
+    """Converts a conflict into a `Violation`, with names and line numbers in place of the placeholders in its sentence.
+
+    The violation is reported at the last line that the sentence mentions.
+    """
     words: list[str] = []
     lines: set[int] = set()
     for word in conflict.sentence:

@@ -1,7 +1,8 @@
-"""Conflicts of total order: the survivors cannot deliver what is due in one order.
+"""Conflicts of total order: the survivors cannot deliver their outstanding (*due*) messages in one common order.
 
-A message that is due comes after everything that its process has delivered. So two survivors are in conflict not only
-if they deliver two ABCASTs in opposite orders, but also if each has delivered one that is due at the other.
+A due message will come after everything that its process has already delivered. Suppose that p has delivered only a, q
+has delivered only b, and each still has to deliver the other message. They will end up with opposite orders, so that is
+a conflict, just as if they had already delivered both.
 
 Spec: Survivors (WeakTotalOrderAtEnd, ABCASTOrderAtEnd, StrongTotalOrderAtEnd, GBCASTOrderAtEnd).
 """
@@ -23,7 +24,7 @@ from vsync.traces.format import DEFAULT_GROUP, GBCAST, UNIFORM, Installed
 
 
 class _Chain(NamedTuple):
-    """Some ABCASTs in the order of one process."""
+    """A sequence of ABCASTs in the order in which one process delivers them."""
 
     log: Log
     messages: array[int]
@@ -31,7 +32,9 @@ class _Chain(NamedTuple):
 
 
 class _Link(NamedTuple):
-    """Two successive messages of a cycle, and a chain that has them in this order."""
+    """One edge of a cycle in the delivery order: the process of `chain` delivers the message `earlier` before
+    `later`.
+    """
 
     chain: _Chain
     earlier: int
@@ -43,7 +46,7 @@ _Survivors = Mapping[Log, set[int]]
 
 
 def conflicts(end: End) -> Iterator[Conflict]:
-    """Yields the conflicts of ABCASTs and GBCASTs."""
+    """Yields the conflicts in the order of ABCASTs and GBCASTs at the end of the logs."""
     is_abcast, is_uniform, is_gbcast = end.flags(*ABCASTS), end.flags(UNIFORM), end.flags(GBCAST)
     may_have_cycle = bool(end.due) or not end.is_ordered
     if may_have_cycle and 1 in is_abcast:
@@ -58,7 +61,10 @@ def conflicts(end: End) -> Iterator[Conflict]:
 
 
 def _in_view(end: End, last: LastView, is_abcast: bytes) -> Iterator[Conflict]:
-    """Compares the survivors of a view with each other, and with those that they must follow into the next one."""
+    """Yields a conflict if the survivors of the view `last` cannot deliver its ABCASTs in one common order.
+
+    The comparison also includes the processes that have already gone on to a next view with one of the survivors.
+    """
     spans = [*last.alive, *last.ahead(last.alive)]
     survivors = {span.log: end.due.get(span, set()) for span in last.alive}
     links: list[_Link] = []
@@ -72,14 +78,19 @@ def _in_view(end: End, last: LastView, is_abcast: bytes) -> Iterator[Conflict]:
 
 
 def _across_groups(end: End, is_abcast: bytes) -> Iterator[Conflict]:
-    """Compares all that the survivors have delivered, and what the others had when they last moved to another view."""
+    """Yields a conflict if the ABCASTs of all groups together cannot be delivered in one common order.
+
+    For a survivor, all deliveries count. For any other process, only the deliveries before its last view change count,
+    because that process may have failed afterwards.
+    """
     last_move: defaultdict[Log, float] = defaultdict(float)
     for spans in end.groups.values():
         for span in spans:
             if span.view.id and isinstance(span.end, Installed):
                 last_move[span.log] = max(last_move[span.log], span.last)
     alive = [span for last in end.last_views for span in last.alive]
-    # A process that is alone in all its views survives only in complete logs. No other log could show its failure.
+    # A process that is alone in all its views counts as a survivor only if the logs are complete, because no other
+    # process's log could show that it has failed.
     survivors = {span.log: set[int]() for span in alive if end.ending.complete or span.view.members != (span.log.name,)}
     for span in alive:
         if span.log in survivors:
@@ -92,7 +103,10 @@ def _across_groups(end: End, is_abcast: bytes) -> Iterator[Conflict]:
 
 
 def _uniform(end: End, is_uniform: bytes) -> Iterator[Conflict]:
-    """Compares the uniform ABCASTs of all processes, since their order counts even at one that has crashed."""
+    """Yields a conflict if the uniform ABCASTs cannot be delivered in one common order.
+
+    All processes are compared, because the order of uniform ABCASTs also binds a process that has crashed.
+    """
     survivors: defaultdict[Log, set[int]] = defaultdict(set)
     for span, due in end.due.items():
         survivors[span.log].update(due)
@@ -101,7 +115,10 @@ def _uniform(end: End, is_uniform: bytes) -> Iterator[Conflict]:
 
 
 def _cycle(end: End, guarantee: str, group: str, chains: list[_Chain], survivors: _Survivors) -> Iterator[Conflict]:
-    """Yields a conflict if the chains, each survivor's followed by what is due there, form a cycle."""
+    """Yields a conflict if the delivery orders in `chains` contradict each other, that is, form a cycle.
+
+    The messages that a survivor has yet to deliver count as coming after its chain.
+    """
     # A cycle of actual deliveries is easier to understand than one through messages that are due, so it goes first.
     links = [] if end.is_ordered else _links_of_a_cycle(end, chains)
     if links := links or _links_with_due(end, chains, survivors):
@@ -114,16 +131,22 @@ def _conflict(guarantee: str, group: str, links: list[_Link], survivors: _Surviv
 
 
 def _links_with_due(end: End, chains: list[_Chain], survivors: _Survivors) -> list[_Link]:
-    """Returns the links of a cycle that arises when the survivors deliver what is due, or none."""
+    """Returns the edges of a cycle that would arise in the delivery order once the survivors deliver their due
+    messages.
+
+    The list is empty if no cycle would arise.
+    """
     chains = [chain for chain in chains if chain.messages]
     due = [*_first_due(chains, survivors)]
     return _links_of_a_cycle(end, chains + due) if due else []
 
 
 def _first_due(chains: list[_Chain], survivors: _Survivors) -> Iterator[_Chain]:
-    """Yields chains of two messages: the last ABCAST that a survivor has delivered, and one that is due there.
+    """Yields the orderings that future deliveries will add, each as a chain of two messages.
 
-    Of each other chain, only the first message that is due is needed. The later ones follow it in that chain anyway.
+    The first message is the last ABCAST that a survivor has delivered. The second is a message that the survivor has
+    yet to deliver. From each existing chain, only the earliest such message is needed, because that chain already
+    orders the later ones.
     """
     due_anywhere = set[int]().union(*survivors.values())
     if not due_anywhere:
@@ -145,7 +168,9 @@ def _links_of_a_cycle(end: End, chains: list[_Chain]) -> list[_Link]:
 
 
 def _links_of(found: list[int], chains: list[_Chain]) -> list[_Link]:
-    """Returns the links of a cycle that the finder has found among these chains."""
+    """Converts a cycle, as `CycleFinder` has returned it in `found`, into edges that each name a process with that
+    order.
+    """
     # The finder gives the cycle backwards, at the even positions. If that is one message, a process has delivered it
     # twice, and it takes the message in between to show the contradiction.
     cycle = found[::2][::-1] if len(found) > 2 else found
@@ -176,9 +201,10 @@ def _sentence(links: list[_Link]) -> Words:
 
 
 def _gbcasts(end: End, last: LastView, is_gbcast: bytes) -> Iterator[Conflict]:
-    """Yields a conflict if a survivor lacks a GBCAST, and has a message that another process lacked at that GBCAST.
+    """Yields a conflict if a survivor can no longer deliver a GBCAST at the same point as another process did.
 
-    All must deliver a GBCAST after the same messages, and the survivor cannot take a delivery back.
+    Suppose that q delivered the GBCAST g without having delivered m, and that the survivor p has delivered m, but not
+    yet g. All members must deliver g after the same messages, and p cannot undo its delivery of m.
     """
     for span in last.alive:
         due = {m for m in end.due.get(span, ()) if is_gbcast[m]}

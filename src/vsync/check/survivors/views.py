@@ -11,16 +11,18 @@ from vsync.traces.format import Installed, View
 
 
 def conflicts(end: End) -> Iterator[Conflict]:
-    """Yields the conflicts with later views."""
+    """Yields the conflicts between the survivors of a view and the later views that other processes have installed."""
     for last in end.last_views:
         yield from _second_primary(end, last)
         yield from _left_behind(end, last)
 
 
 def _second_primary(end: End, last: LastView) -> Iterator[Conflict]:
-    """Yields a conflict if a later view lacks survivors of this one. Both sides would continue as the primary.
+    """Yields a conflict if a later view omits survivors of the view `last`, so that both sides would continue as
+    primary.
 
-    There is none if missing lines may have the leave of the survivor, or the views that lead to the later one.
+    No conflict is reported if the logs may have lost lines that explain the later view: the survivor's leave, or the
+    views in between.
     """
     lacking_views = end.ending.lacking_views
     alive = [span for span in last.alive if span.log.name not in lacking_views]
@@ -44,7 +46,11 @@ def _second_primary(end: End, last: LastView) -> Iterator[Conflict]:
 
 
 def _left_behind(end: End, last: LastView) -> Iterator[Conflict]:
-    """Yields the conflicts of survivors with a message that another process lacked as it went to a view with them."""
+    """Yields a conflict for each survivor that cannot follow the others into their next view.
+
+    Suppose that the survivor p has delivered or multicast m, and that q has gone on to a view with p without delivering
+    m. If p installed that view, the two would disagree about the messages of the old view.
+    """
     compared = set[tuple[View, frozenset[int]]]()  # processes with the same next view and messages are compared once
     for ahead in last.ahead(last.alive):
         assert isinstance(ahead.end, Installed), "it has gone to another view"

@@ -1,14 +1,15 @@
-"""Chooses the events that the picture of some steps needs, so that a model of those alone draws it exactly.
+"""Chooses the events that are needed to draw some steps exactly as they would look in a picture of the whole run.
 
-They are:
+The needed events are:
 
-- the events of those steps;
-- the rare events, such as installs, and the first and last ones of each process, which decide seats and exclusions;
-- the last few deliveries of each process before those steps, which its card names;
-- both ends of each packet that is in flight during them, that first brings its receiver onto the stage, or that is the
-  last from its sender, which keeps its seat until then.
+- the events of the chosen steps;
+- the rare events, such as installs, and the first and last events of each process, which decide seats and exclusions;
+- the last few deliveries of each process before the chosen steps, which its card names;
+- the multicast and the delivery of each packet that is in flight during the chosen steps;
+- the same two events for a packet that first brings its receiver onto the stage;
+- the same two events for the last packet from each sender, because the sender's seat stays occupied until it arrives.
 
-Of all other events, the model is told only how many there are (`Omitted`).
+Of all other events, the model knows only how many there are (`Omitted`).
 """
 
 from __future__ import annotations
@@ -31,9 +32,10 @@ from vsync.traces.record import Record
 
 
 class Excerpt:
-    """The steps of an outline. The arguments are those of `Model`.
+    """Divides an outline into steps, and collects the events that are needed to draw some of these steps.
 
-    Choose steps by the `index`, pass them to `choose`, and then get the model from `models_of`.
+    The arguments are those of `Model`. Select steps with the help of `index`, pass them to `choose`, and then get the
+    model from `models_of`.
     """
 
     def __init__(
@@ -63,27 +65,28 @@ class Excerpt:
                 if isinstance(item, Crashed | Exclusion | Stopped):
                     self._ends[item.process].append(step.moment)
         of_lines = array("i", map(moment.__getitem__, outline.lines))
-        self._moments = sorted({*of_lines, *(step.moment for step in steps)}) or [0]  # of each step
+        self._moments = sorted({*of_lines, *(step.moment for step in steps)}) or [0]  # of the steps
         place = {each: index for index, each in enumerate(self._moments)}
         self.index = StepIndex(outline.lines, array("I", map(place.__getitem__, of_lines)), len(place))
         self._chosen: Collection[int] = ()
 
     def choose(self, steps: Collection[int]) -> None:
-        """Adds the lines that the picture of these steps needs."""
+        """Selects the steps to draw, and adds the lines of all events that their picture depends on to `needed`."""
         outline, moment, moments = self._outline, self._moment, self._moments
         self._chosen = steps
         stretches = [(moments[first], moments[last]) for first, last in _stretches(steps)]
         sent_at, messages, owners, again = outline.sent_at, outline.messages, outline.owners, outline.sent_again
         for process, lines in outline.logs.items():
             delivered = self._delivered[process]
-            sent, last_from = array("i"), {}  # the moment of each one's multicast; and by sender, the last packet
+            sent, last_from = array("i"), {}  # each delivery's multicast moment; by sender, the last delivery
             for line in delivered:
                 multicast = sent_at[messages[line]]
                 sent.append(at := moment[multicast])
                 if NOT_DRAWN < at < moment[line] and not (again and messages[line] in again):
                     last_from[owners[multicast]] = line
             self.needed.update(last_from.values())
-            # A card begins anew at the first event after an end under its name, which may be an earlier incarnation's.
+            # When a process ends, its card is reset at the next event under the same name. The end may be that of an
+            # earlier incarnation, so include the events around each end.
             for end in self._ends.get(self._names.of(process), ()):
                 for own in (delivered, lines):
                     after = bisect_left(own, end, key=moment.__getitem__)
@@ -98,7 +101,9 @@ class Excerpt:
         self.needed.update([line for line in outline.multicasts_of(self.needed) if moment[line] != NOT_DRAWN])
 
     def _model(self, record: Record, sources: dict[int, str]) -> tuple[Model, Collection[int]]:
-        """Returns the model, and the chosen steps as it counts them."""
+        """Builds the `Model` of this excerpt, and returns it with the indexes that the chosen steps have in that
+        model.
+        """
         outline, names, needed = self._outline, self._names, self.needed
         multicasts = sorted(outline.of_kind(SENT, outline.lines), key=self._moment.__getitem__)
         messages: Iterable[str] = map(
@@ -131,7 +136,10 @@ class Excerpt:
         return {process: self._outline.of_kind(DELIVERED, lines) for process, lines in self._outline.logs.items()}
 
     def _landmarks(self) -> Iterator[int]:
-        """Yields the lines that any picture needs. Some may be those of other groups."""
+        """Yields the lines of the events that are needed whichever steps are drawn, such as installs and crashes.
+
+        Some of these lines may belong to other groups.
+        """
         outline = self._outline
         yield from outline.rare
         yield from self._marked
@@ -147,7 +155,10 @@ class Excerpt:
 
 
 def models_of(excerpts: Sequence[Excerpt], whole: Outline) -> list[tuple[Model, Collection[int]]]:
-    """Returns the model of each excerpt, with the chosen steps as it counts them. The trace is read once for all."""
+    """Returns the `Model` of each excerpt, together with the indexes that its chosen steps have in that model.
+
+    The trace is read only once for all the excerpts.
+    """
     events: list[ServiceEvent] = []
     sources: dict[int, str] = {}
     for event, fields in whole.read(set[int]().union(*(each.needed for each in excerpts))):
@@ -159,7 +170,7 @@ def models_of(excerpts: Sequence[Excerpt], whole: Outline) -> list[tuple[Model, 
 
 
 def _stretches(steps: Collection[int]) -> Iterator[tuple[int, int]]:
-    """Yields the first and the last step of each stretch without a gap."""
+    """Splits `steps` into runs of consecutive numbers, and yields the first and the last step of each run."""
     for _, run in groupby(enumerate(sorted(steps)), key=lambda pair: pair[1] - pair[0]):
         stretch = [step for _, step in run]
         yield stretch[0], stretch[-1]

@@ -1,7 +1,8 @@
 """Divides an outline into its groups, by the rules of `vsync.traces.groups`.
 
-Those rules take one event at a time. But they treat alike all that a process delivers by one route, at least until it
-joins or leaves a group. So they get only the first of each such run of events, and decide for the others too.
+Those rules take one event at a time, which would be slow. But they give the same answer for all messages with the same
+destinations (route) that one process delivers, until that process joins or leaves a group. So such events are collected
+into a *run*, and the rules are applied only to the first event of each run.
 
 Spec: VSGroups.
 """
@@ -32,16 +33,20 @@ class ByGroup:
 
     @cached_property
     def names(self) -> list[str]:
-        """The groups, the one with the most events first. Events whose group is unknown come last."""
+        """The names of the groups, the one with the most events first.
+
+        The placeholder for unknown groups comes last.
+        """
         if len(self._named) == 1 and not self._has_lists:
             return [*map(str, self._named)]
         sizes = Counter({group: sum(map(len, runs)) for group, runs in self._placed.items()})
         return sorted(sizes, key=lambda group: (self.is_unknown(group), -sizes[group]))
 
     def is_unknown(self, group: str | None) -> bool:
-        """Returns whether this only stands in for the groups that the events do not name.
+        """Returns whether `group` is not a real group, but the placeholder for events whose group is unknown.
 
-        A node's delivery of a message to a list names none. The multicast does, but may be in another node's log.
+        When a node delivers a message that was multicast to a list of destinations, the event names no group. The
+        multicast names the groups, but it may be in another node's log.
         """
         if group != DEFAULT_GROUP:
             return False
@@ -49,7 +54,10 @@ class ByGroup:
         return bool(with_views) and group not in with_views
 
     def of(self, group: str | None) -> Outline:
-        """Returns the events of a group, with multicasts to it from outside; all if it is None or the only one."""
+        """Returns the outline of one group's events, including the multicasts that non-members sent to the group.
+
+        If `group` is None, or the trace has only one group, the result has all events.
+        """
         whole = self.whole
         if group is None or len(self.names) <= 1:
             return whole
@@ -58,16 +66,23 @@ class ByGroup:
         return whole.only(whole.multicasts_of(lines).union(lines, marks))
 
     def lines_of(self, group: str) -> Iterator[int]:
-        """Returns the lines of a group's own events, in no order. That is much faster than `of`."""
+        """Returns the lines of a group's own events, unsorted.
+
+        This is much faster than building an outline with `of`.
+        """
         return chain.from_iterable(self._placed.get(group, ()))
 
     @cached_property
     def _placed(self) -> dict[str, list[array[int]]]:
-        """The lines of each group, in runs. The groups are in the order of their first events."""
+        """By group: the lines of the group's events, as a list of arrays.
+
+        The groups are ordered by their first events.
+        """
         whole, placed = self.whole, defaultdict(list)
-        # By message: a number that those share which have one route, and are queued or not.
+        # By message: a number that is equal for messages with the same route and the same `queued` flag.
         alike = array("I", [2 * number + (m in whole.queued) for m, number in enumerate(whole.route)])
-        # A list counts only from its multicast on, and a repeated multicast has its own. So those stand alone.
+        # A list of destinations is known only from its multicast on, and a repeated multicast may have another list. So
+        # each event of a message that is delivered before its multicast, or multicast twice, is a run of its own.
         odd = {*whole.sent_again, *(whole.messages[line] for line in whole.premature())} if self._has_lists else set()
         runs = self._runs(alike, odd)
         events = {line: _as_logged(event) for line, event in whole.rare.items()}
@@ -85,7 +100,12 @@ class ByGroup:
         return placed
 
     def _runs(self, alike: array[int], odd: set[int]) -> dict[int, array[int]]:
-        """Returns the runs of events that belong to the same groups, by their first lines."""
+        """Collects each process's events into runs that are certain to belong to the same groups, by each run's first
+        line.
+
+        Two events can share a run if they are of the same kind, and their messages have the same number in `alike`.
+        Each event of a message in `odd` is a run of its own.
+        """
         kinds, messages, runs = self.whole.kinds, self.whole.messages, {}
         for lines in self.whole.logs.values():
             current: dict[int, array[int]] = {}

@@ -1,4 +1,4 @@
-"""A trace as arrays by line: whose event each line has, of which kind, and about which message."""
+"""Stores a trace as arrays that are indexed by line number: the process, the kind and the message of each event."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ if TYPE_CHECKING:
     from vsync.check.file_check import FileCheck
 
 RARE, SENT, DELIVERED, SAFE = range(1, 5)
-"""The kinds of lines. An event that is about no message is rare, and stays an object. A line without an event has 0."""
+"""The values in `Outline.kinds`. `RARE` is any event that is not about a message. A line without an event has 0."""
 NO_LINE: Final = -1
-"""As an index, this is the last place of an array by line, which never has an event."""
+"""Stands for a missing line. As an index, it selects the spare last element of an array, which never has an event."""
 _KINDS: Final = {Multicasted.kind: SENT, Delivered.kind: DELIVERED, ToldSafe.kind: SAFE}
 
 Line = tuple[ServiceEvent, dict[str, Any] | None]
@@ -30,7 +30,7 @@ Line = tuple[ServiceEvent, dict[str, Any] | None]
 
 
 class Outline:
-    """The service events of a trace, or some of them. Make one with `of_file` or `of_record`.
+    """The service events of a trace, stored compactly as arrays of integers. Make one with `of_file` or `of_record`.
 
     Attributes:
         lines: The lines of the events, in order.
@@ -45,9 +45,12 @@ class Outline:
     """
 
     read: Callable[[Collection[int]], Iterable[Line]]
-    """Yields the events on these lines, in order."""
+    """A function that yields the full event and the JSON object for each of the given lines, in order."""
     names_of_messages: Callable[[], Sequence[str]]
-    """Returns the name of each message that has a multicast."""
+    """A function that returns the names of the messages, indexed by their numbers.
+
+    A name is read from the multicast.
+    """
     _is_excused: Callable[[int], bool]  # whether a delivery of this message need not wait for its multicast
 
     def __init__(self, last_line: int, routes: Sequence[Route], route: Sequence[int], queued: Container[int]) -> None:
@@ -64,7 +67,10 @@ class Outline:
 
     @classmethod
     def of_file(cls, checked: FileCheck) -> Outline:
-        """Returns the outline of a trace as it was checked. Its file must last as long as events are read."""
+        """Returns the outline of a trace file that has been checked.
+
+        The outline reads events from the file on demand, so the file must continue to exist.
+        """
         normalized = checked.normalized
         compact = normalized.compact
         outline = cls(compact.last_line, normalized.routes, normalized.route, normalized.queued)
@@ -117,7 +123,11 @@ class Outline:
         return other
 
     def with_rare(self, events: Iterable[ServiceEvent]) -> Outline:
-        """Returns the outline with these in place of its rare events. They are on some of the same lines."""
+        """Returns a copy of this outline in which `events` replace the rare events (those that are not about a
+        message).
+
+        Each new event must be on the line of an old rare event. An old rare event without a replacement is dropped.
+        """
         rare, read = {event.line: event for event in events}, self.read
         other = copy.copy(self)
         if gone := self.rare.keys() - rare.keys():
@@ -128,7 +138,7 @@ class Outline:
 
     @cached_property
     def logs(self) -> dict[str, array[int]]:
-        """The lines of each process."""
+        """By process: the lines of the process's events, in order."""
         logs: defaultdict[int, array[int]] = defaultdict(lambda: array("I"))
         owners = self.owners
         for line in self.lines:
@@ -136,7 +146,7 @@ class Outline:
         return {self.processes[number]: lines for number, lines in logs.items()}
 
     def of_kind(self, kind: int, lines: Sequence[int]) -> array[int]:
-        """Returns those of the lines that are of a kind."""
+        """Returns the lines among `lines` whose events are of the given kind, such as `DELIVERED`."""
         kinds = self.kinds
         return array("I", [line for line in lines if kinds[line] == kind])
 
@@ -157,7 +167,11 @@ class Outline:
         return {*map(self.sent_at.__getitem__, about), *again} - {NO_LINE}
 
     def stand_in(self, line: int, name: object = None) -> ServiceEvent:
-        """Returns the event on a line without reading it. Its message has its number for a name, or this `name`."""
+        """Returns an approximation of the event on a line, built from the arrays without reading the file.
+
+        The real name of the event's message is not known. The message is named `name` if that is given, and otherwise
+        by its number.
+        """
         kind = self.kinds[line]
         if kind == RARE:
             return self.rare[line]
@@ -170,11 +184,15 @@ class Outline:
         return event(line=line, process=process, message=message, group=route.group)
 
     def causally_sorted(self, lines: Iterable[int]) -> list[int]:
-        """Returns some of the lines in the causal order in which the checkers read all of them."""
+        """Sorts `lines` into the causal order in which the checkers process the trace's events."""
         return sorted(lines) if self._is_causal else sorted(lines, key=self._ranks.__getitem__)
 
     def premature(self) -> set[int]:
-        """Returns the lines that come before their multicasts in that order. It has no cycle, even if the trace has."""
+        """Returns the lines of the events that come before their own message's multicast, even in the checkers' causal
+        order.
+
+        That happens if the events of a faulty trace form a cycle, which the order has to break somewhere.
+        """
         if self._is_causal:
             return set()
         ranks, kinds, messages, sent_at = self._ranks, self.kinds, self.messages, self.sent_at
@@ -184,14 +202,17 @@ class Outline:
 
     @cached_property
     def _ranks(self) -> array[int]:
-        """By line: the place of its event in causal order."""
+        """By line: the index of the line's event in the causal order."""
         ranks = array("I", [0]) * len(self.kinds)
         for rank, event in enumerate(merge(map(self.stand_in, self.lines))):
             ranks[event.line] = rank
         return ranks
 
     def _add(self, process: str, kind: int, lines: Sequence[int], of_lines: Sequence[int]) -> None:
-        """Enters some events of one kind at one process, with their messages."""
+        """Adds events of one kind at one process to the arrays.
+
+        `of_lines` has the message number for each of the `lines`.
+        """
         number = self._numbers.setdefault(process, len(self._numbers))
         kinds, owners, messages, sent_at = self.kinds, self.owners, self.messages, self.sent_at
         for line, m in zip(lines, of_lines, strict=True):
