@@ -42,13 +42,13 @@ def may_be_cut(header: Header) -> bool:
     return writer not in OF_WHOLE_RUNS and MINIMISED not in header.configuration
 
 
-def without_start(compact: CompactTrace) -> set[str]:
+def possibly_truncated_at_start(compact: CompactTrace) -> set[str]:
     """Returns the processes whose logs may have been truncated at the start.
 
     The views in `compact` must still have the numbers that the file gives them, and not inferred numbers.
     """
     views = _Views(compact)
-    late = {log.name for log in compact.logs.values() if not views.show_start_of(log)}
+    late = {log.name for log in compact.logs.values() if not views.prove_start_is_whole(log)}
     clients = {log.name for log in compact.logs.values() if views.is_client(log)}
     if late == clients and len(clients) < len(compact.logs):
         late.clear()
@@ -62,7 +62,7 @@ def without_start(compact: CompactTrace) -> set[str]:
     return late
 
 
-def without_end(compact: CompactTrace, header: Header, *, has_origins: bool) -> set[str]:
+def possibly_truncated_at_end(compact: CompactTrace, header: Header, *, has_origins: bool) -> set[str]:
     """Returns the processes whose logs may have been truncated at the end.
 
     A log is known to be whole if it ends with a crash or an end mark. If the header promises end marks, a missing mark
@@ -78,7 +78,7 @@ def without_end(compact: CompactTrace, header: Header, *, has_origins: bool) -> 
     return set() if header.marks_end and not has_origins else running
 
 
-def cut_words(processes: Collection[str], where: str) -> str:
+def truncation_phrase(processes: Collection[str], where: str) -> str:
     """Returns a phrase such as "the logs of a and b are cut at the start".
 
     `where` is `BEGINS_LATE` or `ENDS_EARLY`. A report prints the phrase after "it is violated unless".
@@ -116,7 +116,7 @@ class _Views:
         lacks_multicast = any(self._compact.sender[m] == NOBODY for m in log.safe.messages)
         return not (has_changes or lacks_multicast or self._groups_of(log))
 
-    def show_start_of(self, log: Log) -> bool:
+    def prove_start_is_whole(self, log: Log) -> bool:
         """Returns whether the views in the trace prove that nothing is missing at the start of `log`.
 
         Suppose that the log begins with view 5 of a group. Its start is whole if the trace has views 1 to 4, and the

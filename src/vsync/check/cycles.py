@@ -61,7 +61,7 @@ class CycleFinder:
         ready = [*range(len(sequences))]
         waiting: dict[int, list[int]] = {}  # by message
         places = [0] * len(sequences)  # where each sequence continues: just after the message at which it waits
-        holders = None  # made at the first cycle, since most traces have none
+        occurrences = None  # made at the first cycle, since most traces have none
         while ready:
             number = ready.pop()
             delivered = sequences[number]
@@ -77,8 +77,8 @@ class CycleFinder:
                 if m in waiting:
                     ready += waiting.pop(m)
             if waiting and not ready:
-                holders = holders or _Holders(sequences)
-                dropped, cycle = holders.cycle(next(reversed(waiting)), places)
+                occurrences = occurrences or _Occurrences(sequences)
+                dropped, cycle = occurrences.cycle(next(reversed(waiting)), places)
                 yield cycle
                 needed[dropped] = 0
                 ready = waiting.pop(dropped)
@@ -165,7 +165,7 @@ class Disputes:
         return columns
 
 
-class _Holders:
+class _Occurrences:
     """An index of the sequences that contain each message, and of the message's position in them.
 
     Each occurrence of a message is an *entry*: an index into three arrays, which take far less memory than an object
@@ -195,7 +195,7 @@ class _Holders:
         # sequence.
         blocked_by: dict[int, Sequence[int]] = {}
         while m not in blocked_by:
-            number = self._sequence_short_of(m, places)
+            number = self._sequence_yet_to_reach(m, places)
             waits_at = places[number] - 1
             blocked_by[m] = self._sequences[number][waits_at : waits_at + 2]
             m = self._sequences[number][waits_at]
@@ -203,7 +203,7 @@ class _Holders:
         on_cycle = [*blocked_by.values()][[*blocked_by].index(m) :]
         return m, [each for pair in on_cycle for each in pair]
 
-    def _sequence_short_of(self, m: int, places: list[int]) -> int:
+    def _sequence_yet_to_reach(self, m: int, places: list[int]) -> int:
         """Returns the index of a sequence that contains message `m`, but has not yet advanced to it.
 
         Such a sequence exists, because the merge would otherwise have taken `m`.

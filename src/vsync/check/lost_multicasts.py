@@ -39,8 +39,8 @@ _GO_TOGETHER: Final = frozenset({"AgreementOnSuccessors", "Atomicity", "SenderIn
 """Together, these guarantees make every survivor of a view deliver the messages of every other survivor."""
 _NODE: Final = "vsync node"
 
-Unshown = Callable[[], tuple[Collection[str], Collection[str]]]
-"""A function that returns the processes whose logs may be truncated at the start, and those whose logs may be at the
+FindTruncated = Callable[[], tuple[Collection[str], Collection[str]]]
+"""A function that returns two sets of processes: those whose logs may lack their start, and those that may lack the
 end.
 """
 
@@ -73,18 +73,18 @@ def senders_without_log(trace: NormalizedTrace, header: Header) -> set[str]:
     return {name for name in names if name.rpartition(".")[0] not in sites}
 
 
-def without_place(trace: NormalizedTrace, unshown: Unshown) -> set[int]:
+def impossible_multicasts(trace: NormalizedTrace, find_truncated: FindTruncated) -> set[int]:
     """Returns the messages whose missing multicasts cannot be among the lost lines.
 
     The senders' logs may lack lines, but not at any position where the multicast could have been. Delivering such a
-    message is therefore a violation. `unshown` returns the processes whose logs may be truncated at the start and at
-    the end.
+    message is therefore a violation. `find_truncated` returns the processes whose logs may be truncated at the start
+    and at the end.
     """
     compact = trace.compact
     knows_senders = "SenderIntegrity" not in trace.ending.unpromised
     excused = {*trace.lacks.excused()}
     impossible = excused & compact.conflicting_senders if knows_senders else set()
-    places = _Places(trace, unshown)
+    places = _Places(trace, find_truncated)
     for view, messages in _by_view(trace, excused):
         by_sender: defaultdict[str | None, set[int]] = defaultdict(set)
         for m in messages:
@@ -173,8 +173,8 @@ class _Places:
     there.
     """
 
-    def __init__(self, trace: NormalizedTrace, unshown: Unshown) -> None:
-        self._trace, self._unshown = trace, unshown
+    def __init__(self, trace: NormalizedTrace, find_truncated: FindTruncated) -> None:
+        self._trace, self._find_truncated = trace, find_truncated
         self._deliveries: dict[Log, dict[int, int]] = {}
 
     def not_sent_by(self, process: str, messages: set[int], view: _InView | None) -> set[int]:
@@ -187,9 +187,9 @@ class _Places:
         log = self._trace.compact.logs.get(process)
         if log is None:
             return set()
-        left = self._not_at(log, self._earliest(log, view, (), ()), messages, view)
+        left = self._not_sent_at(log, self._earliest(log, view, (), ()), messages, view)
         # Finding the logs that may be truncated is slow and seldom needed, so it is done only if messages are left.
-        return left and self._not_at(log, self._earliest(log, view, *self._unshown()), left, view)
+        return left and self._not_sent_at(log, self._earliest(log, view, *self._find_truncated()), left, view)
 
     def ended(self, view: _InView) -> Iterator[Span]:
         """Yields the spans of the processes whose logs have all their events in `view`.
@@ -235,7 +235,7 @@ class _Places:
             places.append(inf)
         return min((each for each in places if first <= each <= last), default=None)
 
-    def _not_at(self, log: Log, place: float | None, messages: set[int], view: _InView | None) -> set[int]:
+    def _not_sent_at(self, log: Log, place: float | None, messages: set[int], view: _InView | None) -> set[int]:
         """Returns those `messages` that the process of `log` cannot have multicast at the position `place` of its log.
 
         For example, a process cannot multicast a message that it has already delivered. If `place` is None, the log has

@@ -75,7 +75,7 @@ def verdict_of(result: CheckResult, tlc: TlcOpinion = WITHOUT_TLC) -> TraceVerdi
     if result.failure:
         return TraceVerdict(VIOLATED, f"violated: {result.failure}{remark}")
     if conflicts := result.conflicts:
-        return TraceVerdict(NOT_CHECKED, f"undecided: {_in_conflict(conflicts)}{remark}")
+        return TraceVerdict(NOT_CHECKED, f"undecided: {_describe_conflicts(conflicts)}{remark}")
     if unmet := unmet_requirements(result):
         reasons = "; ".join(f"{name} is required, but {why}" for name, why in unmet.items())
         return TraceVerdict(NOT_CHECKED, f"not checked: {reasons}")
@@ -85,14 +85,14 @@ def verdict_of(result: CheckResult, tlc: TlcOpinion = WITHOUT_TLC) -> TraceVerdi
         return TraceVerdict(NOT_CHECKED, f"not checked: the trace exercises no guarantee{remark}")
     if unused := unexcused(result.unused, result.allowed):
         return TraceVerdict(NOT_CHECKED, f"undecided: {undecided_because(unused)}{remark}")
-    if doubts := [*result.doubts, *_left_out(result)]:
+    if doubts := [*result.doubts, *_reasons_for_skipped_checks(result)]:
         return TraceVerdict(NOT_CHECKED, f"undecided: {'; '.join(doubts)}{remark}")
     if tlc.has_failed:
         return TraceVerdict(NOT_CHECKED, f"undecided: {_tally(result)}{remark}")
     return TraceVerdict(HOLDS, f"holds: {_tally(result)}")
 
 
-def _in_conflict(conflicts: Sequence[Violation]) -> str:
+def _describe_conflicts(conflicts: Sequence[Violation]) -> str:
     """Returns the text that follows "undecided:" in the verdict on a trace with conflicts.
 
     Normally this lists the affected guarantees. But a log whose beginning is missing breaks many guarantees at once,
@@ -128,7 +128,7 @@ def missing_event(result: CheckResult) -> str:
     return next((kind for kind, count in kinds.items() if not count and kind not in result.unrecorded), "")
 
 
-def _left_out(result: CheckResult) -> Iterator[str]:
+def _reasons_for_skipped_checks(result: CheckResult) -> Iterator[str]:
     """Yields the reasons for which important guarantees could not be checked, each with advice for the user.
 
     The reasons are views without numbers, too many messages with one name, and a trace too long for an exact check.

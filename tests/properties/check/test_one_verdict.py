@@ -14,7 +14,7 @@ from support import effort
 from support.random_histories import ANY
 from support.short_logs import CROSSED, trace
 from vsync.check import CheckResult, check_events, check_file
-from vsync.check.cut_logs import without_start
+from vsync.check.cut_logs import possibly_truncated_at_start
 from vsync.traces.compact import CompactTrace
 from vsync.traces.ends import end_mark
 from vsync.traces.format import Delivered, Installed, ServiceEvent, open_trace
@@ -73,7 +73,7 @@ def test_a_run_gets_one_verdict_as_a_file_a_folder_rotated_parts_and_events(even
             cuts = data.draw(st.lists(st.integers(0, len(log) - 1), max_size=2))
             write_parts(top / "parts", process, log, cuts, keeps_all=keeps_all)
         with open_trace(top / "whole.jsonl") as reader:
-            may_be_cut = without_start(CompactTrace(reader))
+            may_be_cut = possibly_truncated_at_start(CompactTrace(reader))
         assert verdict(check_file(top / "logs", complete=complete)) == verdict(whole)
         assert verdict(check_file(top / "parts", complete=complete)) == verdict(whole)
     if not whole.unused and not whole.notes and (complete or not may_be_cut):

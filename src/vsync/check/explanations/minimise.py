@@ -97,7 +97,7 @@ class ViolationTest:
         events = self._only(lines)
         return (
             self._in_their_views(events)
-            and self._multicast_if_they_were(events)
+            and self._deliveries_have_multicasts(events)
             and self._broken_in_context(events)
             and (self._broken is None or self._valid_alone(events, self._broken))
         )
@@ -171,7 +171,7 @@ class ViolationTest:
             return self._multicasts_in_view
         return isinstance(event, Delivered | ToldSafe) and self._deliveries_in_view
 
-    def _multicast_if_they_were(self, events: Sequence[ServiceEvent]) -> bool:
+    def _deliveries_have_multicasts(self, events: Sequence[ServiceEvent]) -> bool:
         """Returns whether `events` include the multicast of every message that they deliver.
 
         Without its multicast, a message would look invented. Messages that have no multicast in the whole trace are

@@ -139,7 +139,7 @@ class PrimaryComponentMembership(Checker):
         source, target, ends = broken_link
         return self.violation(
             f"{target.process} installs {target.view} ({at(target)}), but nobody goes there from {source.view}, which "
-            f"{source.process} installs ({at(source)}): {', '.join(map(_instead, ends))}",
+            f"{source.process} installs ({at(source)}): {', '.join(map(_describe_non_survival, ends))}",
             now.event,
             source,
             target,
@@ -205,7 +205,7 @@ class PrimaryComponentMembership(Checker):
         )
 
 
-def _instead(event: ServiceEvent) -> str:
+def _describe_non_survival(event: ServiceEvent) -> str:
     """Returns a phrase such as "p crashes (line 7)", for an event that keeps a process from going on to the next
     view.
     """

@@ -435,9 +435,9 @@ class Histories:
         process.news = {(process.name, False): multicast.number}
         if belated:
             # The processes that already have the message did not get the causes of this multicast with it.
-            for holder in self._holders(message):
+            for other in self._processes_with(message):
                 for each in message.multicasts:
-                    _include(holder, each)
+                    _include(other, each)
 
     def _delivered(self, event: Delivered, primitive: str) -> Observation:
         process, message = self._process(event.process), self._message(event)
@@ -489,7 +489,7 @@ class Histories:
         if len(message.marks) > 1:
             self._irregular[message.key] = message
 
-    def _holders(self, message: Message) -> Iterator[Process]:
+    def _processes_with(self, message: Message) -> Iterator[Process]:
         """Yields the processes that have multicast or delivered `message`."""
         senders = {multicast.sender for multicast in message.multicasts}
         for name, process in self.processes.items():

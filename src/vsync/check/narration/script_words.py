@@ -100,7 +100,7 @@ def _detail(packet: object, names: Names, contents: dict[MessageId, str]) -> str
         case packets.Delivered() | packets.Stability() | packets.Acknowledgement():
             return "(an acknowledgement)"
         case packets.Report(wanted=wanted) if wanted:
-            return f"that {listed([_wish(change, names) for change in wanted])}"
+            return f"that {listed([_requested_change(change, names) for change in wanted])}"
         case packets.ViewProposal():
             return f"of {_site_view(packet.proposal.view, names)}"
         case packets.Accepted():
@@ -153,7 +153,7 @@ def _change(change: packets.GroupChange, names: Names) -> str:
             return f"the setting {change.key} of {names.of_group(change.group)}"
 
 
-def _wish(change: packets.Change, names: Names) -> str:
+def _requested_change(change: packets.Change, names: Names) -> str:
     verbs = {"fail": "has failed", "join": "joins", "start": "starts", "stop": "stops", "relist": "changes the nodes"}
     return f"{names.of(change.who)} {verbs[change.change]}"
 

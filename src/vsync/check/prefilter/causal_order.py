@@ -57,7 +57,7 @@ class Causes:
             self._until = array("I", [0]) * count
             self._below = array("I", [0]) * count
             self.depth = array("I", (0 if sender == NOBODY else UNKNOWN for sender in self.sender))
-            self._deepen()
+            self._compute_depths()
 
     def has_cause(self, m: int) -> bool:
         """Says whether the sender had multicast or delivered anything before message `m`."""
@@ -95,7 +95,7 @@ class Causes:
             self._follow(effect, least)
         return (self._chain(m, effects) for m in causes if self._seen[m] == self._search)
 
-    def _early(self, delivered: Sequence[int]) -> dict[int, int]:
+    def _possibly_early(self, delivered: Sequence[int]) -> dict[int, int]:
         """Returns the messages in `delivered` that may have been delivered before one of their causes.
 
         The test uses only depths (Lamport timestamps), so it may include harmless messages. Each message is mapped to
@@ -121,7 +121,7 @@ class Causes:
 
         Returns whether there is any such message.
         """
-        seen, early = self._seen, self._early(delivered)
+        seen, early = self._seen, self._possibly_early(delivered)
         search = self._search = self._search + 1
         if not early:
             return False
@@ -191,7 +191,7 @@ class Causes:
                 if sender == NOBODY:
                     self.depth[m] = 0
 
-    def _deepen(self) -> None:
+    def _compute_depths(self) -> None:
         """Computes the depth (Lamport timestamp) of each message, for a file in which deliveries may precede their
         multicasts.
 

@@ -50,7 +50,7 @@ def orderly_groups(normalized: NormalizedTrace) -> dict[str, OrderlyGroup] | Non
         different = {(event.view, event.state) for event in stated}
         has_two_states = len(dict(different)) < len(different)  # for one view
         after_gaps = _after_gaps(spans, normalized.gaps_before)
-        if has_two_states or not _are_orderly(views, after_gaps) or not _increase(spans):
+        if has_two_states or not _are_orderly(views, after_gaps) or not _view_numbers_increase(spans):
             return None
         if lines := [*(span.first for span in spans if span.first), *(event.line for event in stated)]:
             kinds = tuple(kind for kind, events in ((Installed.kind, views), (Stated.kind, stated)) if events)
@@ -75,7 +75,7 @@ def _after_gaps(spans: list[Span], gaps_before: Mapping[float, int]) -> set[floa
     return lines
 
 
-def _increase(spans: list[Span]) -> bool:
+def _view_numbers_increase(spans: list[Span]) -> bool:
     """Says whether each process installs views in increasing order."""
     pairs = pairwise([span for span in spans if span.view.id])
     return all(one.log is not other.log or one.view.id < other.view.id for one, other in pairs)
@@ -97,10 +97,12 @@ def _are_orderly(views: dict[int, list[Span]], after_gaps: Collection[float]) ->
             is_irregular = type(end) is Installed and (end.view.id != number + 1 or end.came_with is not None)
             if is_irregular and span.last not in after_gaps:
                 return False
-    return all(_follows(own, views[number + 1], after_gaps) for number, own in views.items() if number + 1 in views)
+    return all(
+        _is_orderly_change(own, views[number + 1], after_gaps) for number, own in views.items() if number + 1 in views
+    )
 
 
-def _follows(before: list[Span], after: list[Span], after_gaps: Collection[float]) -> bool:
+def _is_orderly_change(before: list[Span], after: list[Span], after_gaps: Collection[float]) -> bool:
     """Returns whether the change from one view to the next is obviously correct.
 
     `before` and `after` are the spans of the two views. Some member must have survived the change, or still be able to.

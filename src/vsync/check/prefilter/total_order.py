@@ -152,13 +152,13 @@ def _share_two(sequences: list[array[int]]) -> int:
     that are not adjacent, or that first appear in different sequences.
     """
     # In both bit sets, bit i stands for the sequence with the index i.
-    holders: dict[int, int] = {}  # by message: the earlier sequences that have it
+    containing: dict[int, int] = {}  # by message: the earlier sequences that have it
     for number, delivered in enumerate(sequences):
         sharing = 0  # the earlier sequences that have one of this sequence's messages so far
         for m in dict.fromkeys(delivered):
-            others = holders.get(m, 0)
+            others = containing.get(m, 0)
             if others & sharing:
                 return 1
             sharing |= others
-            holders[m] = others | 1 << number
+            containing[m] = others | 1 << number
     return 0

@@ -48,7 +48,7 @@ class ViewDelivery:
     - `sent_in`: the stamp of the view in which the message was multicast.
     - `delivered_in`: the stamp of the last view, among those scanned so far, in which it was delivered.
     - `safe_in`: `start`, if it was reported as stable in this group.
-    - `marked`: the stamps for the temporary set of `_new`.
+    - `stamped`: the stamps for the temporary set of `_new`.
     """
 
     def __init__(
@@ -67,9 +67,9 @@ class ViewDelivery:
         self.is_ordered = order.flags(GBCAST, UNIFORM)  # these messages are ordered within their view
         self.has_ordered = 1 in self.is_ordered
         self.delivered_in = [0] * len(normalized.route)
-        self.sent_in, self.marked, self.safe_in = (array("I", [0]) * len(normalized.route) for _ in range(3))
+        self.sent_in, self.stamped, self.safe_in = (array("I", [0]) * len(normalized.route) for _ in range(3))
         self.cases: defaultdict[str, int] = defaultdict(int)  # in the present group
-        self.mark = 0  # the greatest stamp in use
+        self.stamp = 0  # the greatest stamp in use
         self.start = 0
         self.group, self.view = "", 0  # the group and the number of the view that are being scanned
         self.in_view: dict[int, array[int]] = {}  # by the stamp of a view: the messages delivered in it, each once
@@ -92,18 +92,18 @@ class ViewDelivery:
         self.found.kinds[group].add("install")
         if not busy and "deliver" not in recorded:
             return
-        self.start, self.mark = self.mark + 1, self.mark + len(views)
+        self.start, self.stamp = self.stamp + 1, self.stamp + len(views)
         self.numbers = dict(enumerate(views, self.start))  # the number of each view, by its stamp
-        self._mark(views)
+        self._stamp_multicasts(views)
         self.strays: set[int] = set()  # the messages that are multicast or delivered in more than one view
         members: set[str] = set()
-        for mark, number in self.numbers.items():
+        for stamp, number in self.numbers.items():
             self.view = number
             own = views[self.view]
             if not members.issubset(own[0].view.members):
                 self.cases["CleanFailure"] += sum(len(span.delivered) for span in own)
             members.update(own[0].view.members)
-            self._place(mark, own)
+            self._stamp_deliveries(stamp, own)
         # By process and message in `strays`: the first line of the span in which the process delivers the message.
         self.stray_at: dict[tuple[str, int], int] = {}
         if self.strays:
@@ -113,9 +113,9 @@ class ViewDelivery:
         # A span is identified by its first line.
         self.ended = {span.first for span in busy if span.view.id and span.end}
         self.with_safe = [span for span in busy if span.safe]
-        for mark, number in self.numbers.items():
+        for stamp, number in self.numbers.items():
             self.view = number
-            self._scan_view(mark, views[self.view])
+            self._scan_view(stamp, views[self.view])
         while self.cases:
             guarantee, cases = self.cases.popitem()
             self.found.cases[group, guarantee] += cases
@@ -131,32 +131,32 @@ class ViewDelivery:
 
     # -- In which view a message is
 
-    def _mark(self, views: dict[int, list[Span]]) -> None:
+    def _stamp_multicasts(self, views: dict[int, list[Span]]) -> None:
         """Records, for each message of the current group, the view of its multicast and whether it was reported as
         stable.
         """
         sent_in, safe_in, start = self.sent_in, self.safe_in, self.start
-        for mark, own in enumerate(views.values(), start):
+        for stamp, own in enumerate(views.values(), start):
             for span in own:
                 for m in span.sent:
-                    sent_in[m] = mark
+                    sent_in[m] = stamp
                 for m in span.safe:
                     safe_in[m] = start
 
-    def _place(self, mark: int, spans: list[Span]) -> None:
+    def _stamp_deliveries(self, stamp: int, spans: list[Span]) -> None:
         """Records which messages are delivered in one view, and reports those that were multicast or delivered in
         another view.
 
-        `mark` is the stamp that stands for the view in the arrays, and `spans` has the events of each process in the
+        `stamp` is the number that stands for the view in the arrays, and `spans` has the events of each process in the
         view.
         """
         sent_in, delivered_in, start = self.sent_in, self.delivered_in, self.start
         first = 0  # how many of them were delivered in no earlier view
         sent = 0  # how many of them were multicast in this view
-        self.in_view[mark] = in_view = array("I")
+        self.in_view[stamp] = in_view = array("I")
         for span in spans:
             for m in span.delivered:
-                if delivered_in[m] == mark:
+                if delivered_in[m] == stamp:
                     continue
                 if delivered_in[m] < start:
                     first += 1
@@ -164,9 +164,9 @@ class ViewDelivery:
                     self.strays.add(m)
                     self._add("SameViewDelivery", [m])
                     self._each("GBCASTOrder", only(self.is_gbcast, [m]))
-                delivered_in[m] = mark
+                delivered_in[m] = stamp
                 in_view.append(m)
-                if sent_in[m] == mark:
+                if sent_in[m] == stamp:
                     sent += 1
                 elif sent_in[m] >= start:
                     self.strays.add(m)
@@ -183,10 +183,10 @@ class ViewDelivery:
 
     # -- What a process lacks
 
-    def _scan_view(self, mark: int, spans: list[Span]) -> None:
+    def _scan_view(self, stamp: int, spans: list[Span]) -> None:
         """Finds the messages of one view that a process lacks, or delivers in the wrong order.
 
-        `mark` is the stamp that stands for the view in the arrays. The deliveries of all views of the group must
+        `stamp` is the number that stands for the view in the arrays. The deliveries of all views of the group must
         already be recorded.
         """
         if len({span.log for span in spans}) < len(spans) and self.view:
@@ -194,7 +194,7 @@ class ViewDelivery:
             if len(spans) > SPANS_MAX:
                 first_of_each_log = {span.log: span for span in reversed(spans)}
                 spans = [*first_of_each_log.values()]
-        in_view = self.in_view.pop(mark)
+        in_view = self.in_view.pop(stamp)
         ordered = only(self.is_ordered, in_view) if self.has_ordered else ()
         uniform = only(self.order.is_uniform, ordered)
         if ordered:
@@ -207,7 +207,7 @@ class ViewDelivery:
             return
         delivered_in, sent_in, safe_in = self.delivered_in, self.sent_in, self.safe_in
         start, has_cause = self.start, self.causes.has_cause
-        undelivered = [m for span in spans for m in span.sent if delivered_in[m] != mark]
+        undelivered = [m for span in spans for m in span.sent if delivered_in[m] != stamp]
         everything = in_view + self._new(in_view, undelivered) if undelivered else in_view
         stable = array("I", [m for m in everything if safe_in[m] == start] if self.with_safe else ())
         lacks = {span: self._lacking(span, everything) for span in spans if span.end}
@@ -215,17 +215,17 @@ class ViewDelivery:
         firsts = {span.sent[0] for span in spans if span.sent}
         for span, lacking in lacks.items():
             for m in span.delivered:
-                if m not in firsts and sent_in[m] == mark:
+                if m not in firsts and sent_in[m] == stamp:
                     self.cases["ReliableFIFO"] += 1
                     break
             for m in span.delivered:
-                if sent_in[m] == mark and has_cause(m):
+                if sent_in[m] == stamp and has_cause(m):
                     self.cases["ReliableCausal"] += 1
                     break
             # Without a next span, the process has crashed. If a gap precedes the crash, we cannot tell what it lacked.
             shows_lack = span.next or self.are_whole or span.log.name not in self.ending.crashed
             if lacking and shows_lack and self.found.asks("ReliableFIFO", "ReliableCausal"):
-                self._skipped(mark, span, lacking)
+                self._skipped(stamp, span, lacking)
             if span.next and everything:
                 self._departs(span, lacking, uniform, stable)
             if isinstance(span.end, Installed):
@@ -241,14 +241,14 @@ class ViewDelivery:
 
     def _new(self, known: Iterable[int], *others: Sequence[int]) -> array[int]:
         """Returns the messages of `others` that are not in `known`, each once."""
-        mark = self.mark = self.mark + 1
-        marked, new = self.marked, array("I")
+        stamp = self.stamp = self.stamp + 1
+        stamped, new = self.stamped, array("I")
         for m in known:
-            marked[m] = mark
+            stamped[m] = stamp
         for messages in others:
             for m in messages:
-                if marked[m] != mark:
-                    marked[m] = mark
+                if stamped[m] != stamp:
+                    stamped[m] = stamp
                     new.append(m)
         return new
 
@@ -261,7 +261,7 @@ class ViewDelivery:
         has_all = len(span.delivered) == len(everything) and not self.found.has_duplicates
         return set() if has_all else {*self._new(span.delivered, everything)}
 
-    def _when(self, span: Span, m: int) -> float:
+    def _delivered_elsewhere_at(self, span: Span, m: int) -> float:
         """Returns when the process of `span` delivered message `m`, which it has not delivered in the view of `span`.
 
         The result is the first line of the other span in which it did so, or infinity if it never did.
@@ -279,24 +279,25 @@ class ViewDelivery:
         self.cases["SafeIndication"] += len(stable)
         if not lacking:
             return
-        lacking = {m for m in lacking if self._when(span, m) > span.first}  # it may have had one in an earlier view
+        # The process may have delivered some of these messages in an earlier view.
+        lacking = {m for m in lacking if self._delivered_elsewhere_at(span, m) > span.first}
         if lacking:
             own = lacking.intersection(span.sent)
             self._each("Atomicity", own)
-            if lost := [m for m in own if self._when(span, m) == inf]:
+            if lost := [m for m in own if self._delivered_elsewhere_at(span, m) == inf]:
                 self.found.lost.setdefault(self.group, lost[0])
             self._each("UniformAgreement", lacking.intersection(uniform))
             self._each("SafeIndication", lacking.intersection(stable))
 
-    def _skipped(self, mark: int, span: Span, lacking: set[int]) -> None:
+    def _skipped(self, stamp: int, span: Span, lacking: set[int]) -> None:
         """Reports the messages that a process has skipped, in violation of ReliableFIFO or ReliableCausal.
 
         `lacking` are the messages of the view that the process has not delivered there. Such a message is skipped if
         the process has delivered a message that depends on it, by the time that it leaves this view or a later one.
         """
         sender, depth = self.compact.sender, self.causes.depth
-        times = {m: self._when(span, m) for m in lacking if self.sent_in[m] == mark}
-        had = [m for m in span.delivered if self.sent_in[m] == mark]
+        times = {m: self._delivered_elsewhere_at(span, m) for m in lacking if self.sent_in[m] == stamp}
+        had = [m for m in span.delivered if self.sent_in[m] == stamp]
         # A message of this view that the process delivers in a later view may reveal another skipped message. That
         # counts when the later view ends.
         later_spans = {time for time in times.values() if time > span.first and time in self.ended}
