@@ -460,7 +460,8 @@ def _chain(evidence: Evidence, cause: Multicasted) -> list[str]:
 def _next_of_chain(evidence: Evidence, cause: Multicasted) -> tuple[Multicasted | None, Delivered | None]:
     """Returns the next multicast in the causal chain after `cause`, and the delivery that links the two.
 
-    The delivery is None if both multicasts have the same sender. Both results are None at the end of the chain.
+    The delivery is None if the only link is that both have the same sender. Both results are None at the end of the
+    chain.
     """
     for multicast in evidence.of(Multicasted):
         before = evidence.events[: evidence.events.index(multicast)]

@@ -49,8 +49,8 @@ class Suspects:
     def add(self, guarantee: str, messages: Iterable[int], group: str = DEFAULT_GROUP, view: int = 0) -> None:
         """Records one suspected violation of `guarantee`, and the `messages` that show it.
 
-        Only the messages of the first `KEPT_MAX` violations in each group are kept. For later violations, `messages` is
-        not even iterated.
+        For each guarantee and group, only the messages of the first `KEPT_MAX` violations are kept. For later
+        violations, `messages` is not even iterated.
         """
         if guarantee not in self.excluded:
             self.times[group, guarantee] += 1
