@@ -5,6 +5,19 @@ multicast, a delivery or the install of a view. Nodes, simulators and other syst
 here decides whether a run was correct; that is the job of `vsync.check`. Begin with `format`, which defines the header
 and the events, and has the reader that validates them.
 
+The package uses these terms:
+
+- A *service event* is an event that an application can see, such as an install, a multicast or a delivery. An event is
+  identified by its *line*, the number of its line in the trace.
+- A *log* is the part of a run that one node or process has recorded. A *joined* trace is made of several logs.
+- A *mark* is the service event `"event": "mark"`, a note with a label. A *gap* is a mark that says that events are
+  missing. An *end marker* is a mark on the last line, which shows that the log is complete.
+- A *part* is one file of a log that a node has rotated.
+- The *origin* of an event is the file and line that it was copied or imported from, as in `a.log:12`.
+- A message is *safe* if the system has reported it as stable.
+- A message's *route* is its destination (a group, or a list of groups and processes) together with its primitive.
+- A *span* is the part of one process's log that lies in one view of one group.
+
 Writing:
 
 - `writer` writes a whole trace, and gives the file its name only when it is complete.
@@ -18,7 +31,7 @@ From files to lines:
 - `files` opens files and pipes, limits the length of lines, and recognizes misspelt event names.
 - `jepsen_store` recognizes the output of Jepsen, and finds the client histories in its folders.
 - `decoding` decompresses a stream and converts UTF-16; `json_lines` parses it, and tolerates a truncated last line.
-- `ends` says whether a log is whole, ends early, or has lost events.
+- `ends` says whether a log is complete, ends early, or has lost events.
 - `joined` combines the log files of several nodes into one trace, and `headers` their headers. `rotated` puts the parts
   of a node's rotated trace back in order for it. (`adapters/rotation` orders the rotated text logs of other systems.)
 - `concatenated` does the opposite: it splits a file that contains several traces.

@@ -2,9 +2,10 @@
 
 The event `multicast` of a trace says what a site has sent. If the site put a uniform ABCAST into a batch of plain ones,
 the event would say "abcast" too, and nothing would look wrong. So the driver, which is the simulator or a node, records
-each call from its own arguments, once the site has accepted it and before its effects.
+each call from the caller's own arguments. It does so after the site has accepted the call, and before the call's
+effects.
 
-What a process receives is recorded as a *digest*, which TLC compares with that of what was sent.
+What a process receives is recorded as a *digest* (a checksum), which TLC compares with the digest of what was sent.
 
 Spec: Boundary, TraceContents.
 """
@@ -49,10 +50,11 @@ IS_CONFIGURED: Final = "is configured"
 
 
 class StateDigest:
-    """The digests of a state. They detect mistakes, and not forgeries.
+    """Checksums of a group's state, computed chunk by chunk. They detect mistakes, but not forgeries.
 
-    As a string, it is the digest of the bytes, however they are split. `borders` is that of where the chunks end,
-    since "ann", "bob" is another state than "annbob". A joiner that loads plain bytes sees no borders.
+    `str(digest)` is the checksum of the bytes, however they are split into chunks. `borders` is a checksum of the chunk
+    boundaries, since the chunks "ann", "bob" are a different state from "annbob". Pass `has_borders=False` for a joiner
+    that loads the state as plain bytes, and so sees no boundaries.
     """
 
     def __init__(self, *chunks: bytes, has_borders: bool = True) -> None:
@@ -61,7 +63,10 @@ class StateDigest:
         self.add(*chunks)
 
     def add(self, *chunks: bytes, continues: bool = False) -> None:
-        """Adds the next chunks. If the last one `continues`, the next call begins with its rest."""
+        """Adds the next chunks to the checksums.
+
+        With `continues`, the last chunk is incomplete, and the next call resumes it.
+        """
         for number, chunk in enumerate(chunks, start=1):
             self._checksum = zlib.crc32(chunk, self._checksum)
             self._length += len(chunk)
@@ -70,7 +75,9 @@ class StateDigest:
 
     @property
     def borders(self) -> str:
-        """The digest of the offsets at which the chunks end; empty for plain bytes."""
+        """The checksum of the offsets at which the chunks end, or "" if the digest was created without
+        `has_borders`.
+        """
         return f"{self._borders:08x}" if self._has_borders else ""
 
     def __str__(self) -> str:
@@ -83,27 +90,44 @@ def digest_of(value: Any) -> str:
 
 
 def message_digest(sender: Address | str, kind: str, to: Iterable[Address | str], payload: Any) -> str:
-    """Returns the digest of all that a process is told of a message. `payload` is its body as JSON."""
+    """Returns a checksum of a message as its receiver sees it: the sender, the primitive, the destinations and the
+    body.
+
+    `payload` is the body as JSON data.
+    """
     return digest_of([str(sender), kind, sorted(map(str, to)), payload])
 
 
 def reply_digest(sender: Address, to: Address, data: bytes) -> str:
-    """Returns the digest of a direct reply, which a node hands over like a CBCAST."""
+    """Returns the checksum of a direct reply.
+
+    It is computed as for a CBCAST, since a node delivers a reply like one.
+    """
     return message_digest(sender, "cbcast", [to], SymbolTable.of_bytes(data).as_json())
 
 
 def records_contents(line: Mapping[str, Any]) -> bool:
-    """Whether a line starts a process whose digests, replies and configurations are recorded, as since 0.7.0."""
+    """Returns whether a trace's line is the start of a process for which digests, replies and configurations are
+    recorded.
+
+    Releases since 0.7.0 record these.
+    """
     return line.get("action") == START and line.get("arguments") == {"contents": True}
 
 
 def records_packets(line: Mapping[str, Any]) -> bool:
-    """Whether a line shows that its site records the packets of leases and of `flush`, as nodes do since 0.7.0."""
+    """Returns whether a trace's line shows that its site records the packets of leases and of `flush`.
+
+    Nodes record these since 0.7.0.
+    """
     return line.get("action") == "Lease!Install" and "recipients" in line
 
 
 def as_before_contents(line: Mapping[str, Any]) -> dict[str, Any] | None:
-    """Returns a line of the simulator as 0.6.0 wrote it; None if it wrote none."""
+    """Converts a line of a simulator's trace to the form that release 0.6.0 wrote, which recorded no digests.
+
+    Returns None if 0.6.0 would not have written the line at all.
+    """
     if line.get("action") in (REPLY, CONFIGURE):
         return None
     if line.get("action") == START:
@@ -113,7 +137,10 @@ def as_before_contents(line: Mapping[str, Any]) -> dict[str, Any] | None:
 
 
 def steps_of_call(method: str, /, *arguments: Any, **keywords: Any) -> list[ActionTaken]:
-    """Returns the step for an accepted call of this method of `Site`; none if such calls are not recorded."""
+    """Returns the protocol steps that record a call of the `Site` method named `method`, with the given arguments.
+
+    The list has one step, or is empty if calls of that method are not recorded.
+    """
     return [_STEPS[method](*arguments, **keywords)] if method in _STEPS else []
 
 

@@ -1,11 +1,11 @@
 """A whole trace as arrays of integers, without an object for each event.
 
-Messages are numbered in the order of their first appearance. Each process has arrays with the numbers and lines of what
-it delivered, multicast and was told is stable. Only the rare events remain objects: installs, leaves, crashes and
-states. The others can be read again by their lines.
+Messages are numbered in the order of their first appearance. Each process has arrays with the message numbers and lines
+of its deliveries, its multicasts and its `safe` events. Only the rare events remain objects: installs, leaves, crashes
+and states. The other events can be read again from the file by their lines.
 
 Ordinary lines take a fast path from the decoder into the arrays. Anything new or unusual goes through the `TraceReader`
-first, so both reject the same input.
+first, so that this module rejects exactly the input that the reader rejects.
 
 Spec: VSProperties, "Histories". Paper: 2.4.
 """
@@ -47,7 +47,7 @@ from vsync.traces.message_numbers import Cache, PackedNumbers, PagedNumbers
 from vsync.traces.rows import Row, RowDecoder
 
 CACHED_LINES_MAX = 10_000
-"""For how many lines the number of a message stays in a dict; later it is looked up in `PackedNumbers`."""
+"""The cache of message numbers is emptied after about this many lines. `PackedNumbers` still has all the numbers."""
 _PRIMITIVES: Final = {None: CBCAST} | {name: name for name in PRIMITIVES}
 _MEANINGFUL: Final = (GAP, *END_LABELS)  # the labels of marks that are more than a note
 NOBODY: Final = -1
@@ -63,7 +63,9 @@ class Route(Struct, frozen=True, gc=False):
 
 
 class Column:
-    """The events of one kind at one process: their messages, and their lines."""
+    """The events of one kind at one process, such as its deliveries, as parallel arrays of message numbers and
+    lines.
+    """
 
     __slots__ = ("lines", "messages")
 
@@ -75,11 +77,13 @@ class Column:
         return bisect_left(self.lines, line)
 
     def between(self, first: float, last: float) -> array[int]:
-        """Returns the messages of the events between two lines."""
+        """Returns the message numbers of the events from the line `first` up to, but not including, the line `last`."""
         return self.messages[bisect_left(self.lines, first) : bisect_left(self.lines, last)]
 
     def take(self, other: Column, first: float, last: float, messages: Container[int]) -> None:
-        """Appends the events about these messages that another column has between two lines."""
+        """Copies events from the column `other`: those between the lines `first` and `last` whose message is in
+        `messages`.
+        """
         for place in range(other.before(first), other.before(last)):
             if other.messages[place] in messages:
                 self.messages.append(other.messages[place])
@@ -87,7 +91,11 @@ class Column:
 
 
 class Log:
-    """What one process recorded. `changes` are its installs, its leaves and its crash; `gaps` are line numbers."""
+    """The events of one process in a compact trace.
+
+    `delivered`, `sent` and `safe` have its events about messages. `changes` has its installs, its leaves and its crash.
+    `gaps` has the line numbers at which events are missing.
+    """
 
     __slots__ = ("changes", "delivered", "gaps", "latest", "name", "number", "safe", "sent")
 
@@ -96,7 +104,7 @@ class Log:
         self.delivered, self.sent, self.safe = Column(), Column(), Column()
         self.changes: list[Installed | Left | Crashed] = []
         self.gaps: list[float] = []
-        self.latest = NOBODY  # while the file is read: the greatest number that it has multicast or delivered
+        self.latest = NOBODY  # during reading: the greatest message number multicast or delivered so far
 
     @property
     def has_crashed(self) -> bool:
@@ -105,21 +113,28 @@ class Log:
 
 
 def processes_of_gap(mark: Marked, fields: dict[str, Any]) -> set[str]:
-    """Returns the processes that lack events, given a mark `gap` and the fields of its line."""
+    """Returns the processes whose events are missing at a gap: the gap's own process, and any that its line lists.
+
+    `mark` is the gap's event, and `fields` is the JSON object of its line.
+    """
     others = fields["processes"] if isinstance(fields.get("processes"), list) else ()
     return {mark.process, *map(str, others)}
 
 
 class CompactTrace:
-    """The logs of all processes; and for each message its route, its sender, and the sender that its receivers report.
+    """A whole trace, read from `reader` into arrays of integers so that it takes little memory.
 
-    Raises InputError for whatever the reader rejects.
+    `logs` has the events of each process. Three arrays are indexed by message number. `route` has the index of the
+    message's destination in `routes`. `sender` has the number of the process that multicast it. `reported_sender` has
+    the name of the sender according to its deliveries.
+
+    Raises InputError for any input that the reader rejects.
     """
 
     def __init__(self, reader: TraceReader) -> None:
         self.logs: dict[str, Log] = {}
         self.gaps_without_log: dict[str, list[float]] = {}
-        """The gaps that marks declare for processes without a line of their own; or, while reading, without one yet."""
+        """By process: the lines of the gaps that are declared for a process that has no events (yet)."""
         self._gaps_anywhere: set[str] = set()
         self.routes: list[Route] = []
         self._route_numbers: dict[Route, int] = {}
@@ -128,7 +143,7 @@ class CompactTrace:
         self.reported_sender: list[str | None] = []
         self.states: list[Stated] = []
         self.notes = array("I")
-        """The lines of the marks, and of the requests to join. No guarantee concerns those, but pictures show them."""
+        """The lines of the marks, and of the requests to join. Only pictures need these, and no guarantee."""
         self.has_steps = False
         """Whether the file also has steps of protocols."""
         self.duplicates: list[int] = []  # the messages that are multicast again
@@ -137,7 +152,7 @@ class CompactTrace:
         self.in_order = True
         """Whether each multicast is the first mention of its message. Then causes have smaller numbers than effects."""
         self.delivered_before, self.cause_bound = array("I"), array("I")
-        """If so, for each message: how many its sender had delivered, and a number above all its causes."""
+        """By message, if `in_order`: the sender's count of deliveries so far, and a number above all its causes."""
         self._numbers: Cache = {}
         self._default_routes: dict[str | None, int] = {}  # by group
         self._packed, self._pages = PackedNumbers(), PagedNumbers()
@@ -196,7 +211,11 @@ class CompactTrace:
                 yield from zip(column.lines, column.messages, strict=True)
 
     def with_late_starts(self, processes: Iterable[str]) -> CompactTrace:
-        """Returns a copy in which the logs of these processes begin with a gap. Its views can be renumbered."""
+        """Returns a copy of the trace in which the logs of `processes` begin with a gap, as if their beginnings were
+        lost.
+
+        The views of the copy can be renumbered without affecting the original.
+        """
         other = copy.copy(self)
         other.gaps_without_log = {name: [*gaps] for name, gaps in self.gaps_without_log.items()}
         other.logs = {name: copy.copy(log) for name, log in self.logs.items()}
@@ -207,7 +226,7 @@ class CompactTrace:
         return other
 
     def until_gaps(self) -> CompactTrace:
-        """Returns a copy in which each log ends at its first gap."""
+        """Returns a copy of the trace in which each process's log is cut off at its first gap."""
         other, routes = copy.copy(self), self.routes
         other.logs, other.sender, other.route = dict(self.logs), self.sender[:], self.route[:]
         ends = {log.name: log.gaps[0] for log in self.logs.values() if log.gaps}
@@ -231,7 +250,10 @@ class CompactTrace:
         rows: list[Row],
         objects: list[dict[str, Any]],
     ) -> None:
-        """Adds a block of lines. The fast path raises KeyError for any value that the reader has not yet validated.
+        """Adds a block of decoded lines to the trace. `first` is the line number of the first row.
+
+        Each row first tries a fast path, which raises KeyError for any value that the reader has not yet validated.
+        Such a row then goes through `reader`.
 
         Each kind of row has its own branch, because CPython specializes an expression that meets only one class.
         """
@@ -310,7 +332,11 @@ class CompactTrace:
                 self._take(event, fields)
 
     def _empty_cache(self, first: int) -> None:
-        """Empties the cache. If a multicast from number `first` on is missing, a page is kept for its log."""
+        """Empties the cache that maps the names of recent messages to their numbers.
+
+        `first` is the first message number that was assigned since the cache was last emptied. If one of these messages
+        has no multicast yet, a later log will mention it, so the names are saved as a page of `PagedNumbers`.
+        """
         if NOBODY in self.sender[first:]:
             self._pages.write(self._numbers, first)
         self._pages.reset()
@@ -319,7 +345,10 @@ class CompactTrace:
             names.clear()
 
     def _install_known_view(self, line: int, row: Row) -> None:
-        """Adds an install of a view that the reader has validated at another process."""
+        """Adds an install on the fast path, if the reader has already validated the same view.
+
+        Raises KeyError otherwise.
+        """
         log, number, members = self._running[row.process], row.view["id"], row.view["members"]
         if type(number) is not int or not number or type(members) is not list or row.came_with is not None:
             raise KeyError
@@ -328,7 +357,10 @@ class CompactTrace:
         self.kinds[Installed.kind] += 1
 
     def _number(self, group: str | None, name: object) -> int:
-        """Returns the number of a message. A new message has no multicast yet."""
+        """Returns the number of the message `name` in `group`.
+
+        A new message is registered as having no multicast yet.
+        """
         names, default_route = self._numbers[group], self._default_routes[group]
         if type(name) is not str or not name:
             raise KeyError
@@ -344,7 +376,7 @@ class CompactTrace:
         return m
 
     def _multicast_of_known_message(self, m: int, log: Log, route: int) -> None:
-        """Notes the multicast of a message that has been mentioned before."""
+        """Records the multicast of a message that an earlier line has already delivered, multicast or called stable."""
         self.in_order = False
         if self.sender[m] == NOBODY:
             self.sender[m], self.route[m] = log.number, route

@@ -16,7 +16,10 @@ TRACES_MAX: Final = 100
 
 
 def may_have_several(path: Path | str) -> bool:
-    """Says whether a file has the name of the format more than once. This takes far less time than parsing it."""
+    """Returns whether a file may contain several concatenated traces, because the format's name occurs more than once.
+
+    This test takes far less time than parsing the file.
+    """
     count = 0
     with contextlib.suppress(InputError, ValueError, *unreadable()), opened(path, may_be_cut=True) as file:
         while count < 2 and (lines := file.read(MIB) + file.readline(LINE_BYTES_MAX)):
@@ -25,9 +28,10 @@ def may_have_several(path: Path | str) -> bool:
 
 
 def parted(path: Path | str, directory: Path) -> list[tuple[int, Path]]:
-    """Writes each trace of a file into a file of its own in `directory`, where its lines keep their numbers.
+    """Splits a file of concatenated traces into one new file in `directory` for each trace.
 
-    Returns each new file with the number of its first line. Raises InputError if there are too many.
+    Each new file is padded with blank lines, so that its lines keep their original numbers. Returns the number of each
+    trace's first line, with its new file. Raises InputError if there are more than `TRACES_MAX` traces.
     """
     parts: list[tuple[int, Path]] = []
     with opened(path, may_be_cut=True) as file, contextlib.ExitStack() as stack:

@@ -21,13 +21,13 @@ from vsync.files.text_files import UTF_8, encoding_of
 from vsync.traces.limits import EXPANSION_FREE_BYTES, EXPANSION_MAX, MIB
 
 PROBED_BYTES: Final = 64 * MIB
-"""So much of a compressed file is expanded before it is parsed, because parsing up to the limit would take long."""
+"""This much of a compressed file is expanded in a trial pass, to detect excessive expansion before the slow parsing."""
 _STRETCH_BYTES: Final = 4 * MIB
-"""The rate at which a file expands is measured over so much of its content."""
+"""The expansion ratio of a file is measured over this many bytes of its expanded content at a time."""
 _BLOCK_BYTES: Final = 1 << 16
 _COMPRESSED_BLOCK_BYTES: Final = 1 << 13
 _HEADER_BYTES: Final = 10
-"""The fewest bytes to hand out, since gzip expects no short read at the start of a member."""
+"""The fewest bytes that one read gives to the decompressor, since gzip cannot handle a short read of a header."""
 
 _ZSTD: Final = "compression.zstd" if sys.version_info >= (3, 14) else "backports.zstd"
 _MODULES: Final = {
@@ -49,11 +49,13 @@ _TAR_MAGIC: Final = slice(257, 263)
 
 
 def as_utf8(stream: BinaryIO, name: str, *, may_be_cut: bool = False) -> BinaryIO:
-    """Returns the stream; if it is compressed or in UTF-16, another one with its text in UTF-8.
+    """Returns a stream with the content of `stream` in UTF-8, decompressing it and converting UTF-16 if necessary.
 
-    With `may_be_cut`, data that stops short is no error. It is read as far as it goes, and the caller asks `is_cut`.
+    With `may_be_cut`, truncated data is not an error. It is read as far as it goes, and the caller can afterwards ask
+    `is_cut`.
 
-    Raises InputError, here or when it is read, if it cannot be decoded or expands past the limit.
+    Raises InputError if the data cannot be decoded, or expands past the limit. The error may also come later, from
+    reading the returned stream.
     """
     try:
         reader: Any = decompressed(stream, name, may_be_cut=may_be_cut)
@@ -71,9 +73,12 @@ def as_utf8(stream: BinaryIO, name: str, *, may_be_cut: bool = False) -> BinaryI
 
 
 def decompressed(stream: BinaryIO, name: str, *, may_be_cut: bool = False) -> BinaryIO:
-    """Returns a buffered stream with the content of one that may be compressed. `may_be_cut` is as for `as_utf8`.
+    """Returns a buffered stream with the content of `stream`, which is decompressed if necessary.
 
-    Raises InputError, here or when it is read, if it expands past the limit; and the exceptions of `unreadable`.
+    With `may_be_cut`, truncated data is not an error, and the caller can afterwards ask `is_cut`.
+
+    Raises InputError if the data expands past the limit, and one of the exceptions of `unreadable()` if it is damaged.
+    These errors may also come later, from reading the returned stream.
     """
     reader: Any = stream if hasattr(stream, "peek") else io.BufferedReader(stream)
     module = _by_start(_MODULES, reader.peek(16))
@@ -88,7 +93,10 @@ def decompressed(stream: BinaryIO, name: str, *, may_be_cut: bool = False) -> Bi
 
 
 def is_cut(stream: BinaryIO) -> bool:
-    """Says whether a stream that has been read to its end has stopped amid compressed data, or amid a character."""
+    """Returns whether a stream from `as_utf8` was truncated in its compressed data, or in the middle of a character.
+
+    The stream must have been read to its end.
+    """
     raw = getattr(stream, "raw", None)
     return isinstance(raw, _Expanded | _Transcoded) and raw.is_cut
 
@@ -106,7 +114,10 @@ def _by_start(table: dict[bytes, str], start: bytes) -> str:
 
 
 class _Counted:
-    """Counts the compressed bytes. It hands out few at a time, so the count is close to what has been expanded."""
+    """Wraps a compressed stream, and counts the bytes that the decompressor reads from it.
+
+    Each read returns only a small block, so that the count stays close to the amount that has really been expanded.
+    """
 
     def __init__(self, stream: BinaryIO) -> None:
         self._stream, self.consumed = stream, 0
@@ -129,7 +140,10 @@ class _Expanded(io.RawIOBase):
         self._file = import_module(module).open(self._source, "rb")
 
     def probe(self) -> None:
-        """Expands the first `PROBED_BYTES`, and goes on while the data expands at a rate that leads to the limit."""
+        """Decompresses the beginning of the data as a trial, so that excessive expansion raises InputError early.
+
+        The trial covers `PROBED_BYTES`, and continues for as long as the expansion ratio exceeds `EXPANSION_MAX`.
+        """
         is_steep = False
         while self.produced < PROBED_BYTES or is_steep:
             produced, consumed = self.produced, self._source.consumed
@@ -159,7 +173,9 @@ class _Expanded(io.RawIOBase):
 
 
 class _Transcoded(io.RawIOBase):
-    """Encodes the text of a stream as UTF-8 again, because msgspec parses only that."""
+    """A stream that converts text from another encoding, such as UTF-16, to UTF-8, because msgspec parses only
+    UTF-8.
+    """
 
     def __init__(self, stream: BinaryIO, encoding: str, name: str, may_be_cut: bool) -> None:
         self._may_be_cut, self.is_cut = may_be_cut, False

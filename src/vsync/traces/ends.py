@@ -1,13 +1,14 @@
-"""How a log ends: the end mark, and what its absence means.
+"""Finds out whether a log is complete, by its end marker.
 
-A reader cannot tell from the events whether a log is whole. So a writer promises in its header (`marks_end`) that its
-last line will be an *end mark*, or a mark that the log continues in a next part. That gives three cases:
+The events alone do not show whether a log is complete. So a writer can promise in its header (`marks_end`) that its
+last line will be an *end marker*, or a marker that says that the log continues in a next part. There are four cases:
 
-- The log has its end mark, and is whole. If it made no promise, it is checked as it stands, but it does not *show its
-  end*, so a violation that further lines would explain is undecided (`vsync.check.cut_logs`).
-- The promised mark is missing. The writer was killed, or the file was copied while it grew. The log *ends early*:
+- The log has its end marker, and is complete.
+- The log has promised no marker. It is checked as it stands, but a violation that further lines would explain is
+  undecided (`vsync.check.cut_logs`).
+- The promised marker is missing. The writer was killed, or the file was copied while it grew. The log *ends early*:
   events may be missing, and their absence violates nothing.
-- Something shows that there was more: half a line, half a compressed stream, or a mark without the next part. The log
+- Something shows that there was more: half a line, half a compressed stream, or a marker without the next part. The log
   ends early and has *lost* events, so the check is undecided as well.
 
 This module finds out which case applies. `vsync.check.normalized` works out what the missing events may explain.
@@ -22,15 +23,18 @@ from vsync.errors import InputError
 from vsync.traces.format import END_OF_LOG, NEXT_PART, Header, TraceReader
 
 EARLY_ENDS: Final = "early ends"
-"""In the configuration of a trace that is made of several logs: an `EarlyEnd` for each of those that ends early."""
+"""A key in the header's configuration of a joined trace. It lists an `EarlyEnd` for each log that ends early."""
 WITHOUT_MARKS: Final = "logs without end marks"
-"""In the configuration of a trace that is made of several logs: the running processes of those that promise no mark."""
+"""A key in a joined trace's configuration. It lists the running processes whose logs promise no end marker."""
 ORIGIN: Final = "origin"
-"""The field of an event that was taken from another log. The end mark of its file says nothing about that log."""
+"""The field that gives the original file and line of an event that was copied or imported from another log.
+
+The end marker of the new file does not show that the original log was complete.
+"""
 SITE: Final = "site"
-"""In the configuration of a node's log: its site. The name of each of its processes begins with that of the site."""
+"""A key in the configuration of a node's log. It names the site, which is also the prefix of its processes' names."""
 NODE: Final = "node"
-"""In the configuration of a node's log: its address, which stays the same when it restarts or forms a new cluster."""
+"""A key in the configuration of a node's log. It gives the node's address, which survives restarts and new clusters."""
 
 
 class EarlyEnd(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -53,19 +57,23 @@ class EarlyEnd(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     clock: int = 0
 
     def would_have(self, process: str) -> bool:
-        """Says whether the events of a process belong into this log, even if it ends before the first of them."""
+        """Returns whether `process` belongs to the site that wrote this log, even if the log has none of its events."""
         return bool(self.site) and process.startswith(f"{self.site}.")
 
 
 def end_mark(process: str | int = "log", *, is_continued: bool = False) -> dict[str, Any]:
-    """Returns the last line of a log. It has the form of an ordinary mark."""
+    """Returns the JSON object of an end marker, the last line of a log, which has the form of an ordinary `mark` event.
+
+    With `is_continued`, the marker says that the log continues in the next rotated file.
+    """
     return {"event": "mark", "process": process, "label": NEXT_PART if is_continued else END_OF_LOG}
 
 
 def end_of(reader: TraceReader, log: str = "", *, is_last: bool = True) -> EarlyEnd | None:
-    """Returns how a log that has been read to its end falls short, or None if it is whole.
+    """Returns an `EarlyEnd` if the log that `reader` has just finished is truncated or lacks its promised end marker.
 
-    `log` is its name. `is_last` is false if another log follows in the same file, so that it is the one that is cut.
+    Otherwise the result is None. `log` is the name of the log, for messages. Pass `is_last=False` if another log
+    follows in the same file, because a truncation of the file then affects only that later log.
     """
     of_log = f" of {log}" if log else ""
     truncated = is_last and reader.truncated
@@ -83,7 +91,10 @@ def end_of(reader: TraceReader, log: str = "", *, is_last: bool = True) -> Early
 
 
 def listed_ends(header: Header, name: str) -> tuple[EarlyEnd, ...]:
-    """Returns the early ends that the header of the trace `name` lists. Raises InputError if they are malformed."""
+    """Returns the logs that end early, as the header of a joined trace lists them.
+
+    Raises InputError, which mentions the trace's `name`, if the list is malformed.
+    """
     try:
         return msgspec.convert(header.configuration.get(EARLY_ENDS, ()), tuple[EarlyEnd, ...])
     except msgspec.ValidationError as problem:
@@ -91,11 +102,16 @@ def listed_ends(header: Header, name: str) -> tuple[EarlyEnd, ...]:
 
 
 def without_marks(header: Header) -> Collection[str] | None:
-    """Returns the processes that a joined trace lists as having logs without end marks; None if it has no such list."""
+    """Returns the processes whose logs promised no end marker, according to the header of a joined trace.
+
+    Returns None if the header has no such list.
+    """
     names = header.configuration.get(WITHOUT_MARKS)
     return {*map(str, names)} if isinstance(names, list) else None
 
 
 def listing(ends: list[EarlyEnd]) -> dict[str, Any]:
-    """Returns the part of a configuration that lists these ends."""
+    """Returns the entry for a header's `configuration` that lists these early ends, or an empty dict if there are
+    none.
+    """
     return {EARLY_ENDS: msgspec.to_builtins(ends)} if ends else {}

@@ -27,7 +27,10 @@ LETTERS_MIN: Final = 6
 
 @contextlib.contextmanager
 def opened(path: Path | str, *, may_be_cut: bool = False) -> Iterator[BinaryIO]:
-    """Opens a file to read its bytes as UTF-8. `may_be_cut` is as for `as_utf8`."""
+    """Opens a file as a binary stream in UTF-8, decompressing it and converting UTF-16 if necessary.
+
+    With `may_be_cut`, truncated compressed data is not an error.
+    """
     with open(path, "rb") as stream:
         yield as_utf8(stream, str(path), may_be_cut=may_be_cut)
 
@@ -60,7 +63,10 @@ def whole_text(path: Path | str, bytes_max: int, what: str, remedy: str) -> str:
 
 @contextlib.contextmanager
 def rereadable(path: Path | str) -> Iterator[Path]:
-    """Yields a file that can be read twice: this one, or a copy of a pipe's content; "-" is standard input."""
+    """Provides the path of a file with the content of `path` that can be read more than once.
+
+    A regular file is used as it is. A pipe, or standard input ("-"), is copied to a temporary file.
+    """
     name, path = str(path), Path(path)
     if name != "-" and (os.path.isfile(path) or os.path.isdir(path) or not os.path.exists(path)):
         yield path
@@ -83,26 +89,36 @@ def rereadable(path: Path | str) -> Iterator[Path]:
 
 
 def candidates_in(folder: Path) -> list[Path]:
-    """Returns the files among which the traces of a folder are. Tools keep logs in hidden folders, so those count."""
+    """Returns all files in and below a folder, as candidates for traces.
+
+    Hidden folders count, as tools put logs there.
+    """
     return files_below(folder, hidden=True)
 
 
 def is_trace(path: Path) -> bool:
-    """Says whether a file has the name of a trace. A broken link counts, so that reading it fails."""
+    """Returns whether `path` is a file with the suffix of a trace, such as `.jsonl.gz`.
+
+    A broken link counts too, so that it causes an error instead of being skipped silently.
+    """
     return path.name.lower().endswith(SUFFIXES) and is_file_or_broken_link(path)
 
 
 def has_node_steps(path: Path) -> bool:
-    """Says whether a file has the name of those steps of a node that belong to no site. It may be compressed."""
+    """Returns whether `path` is a `.steps` file, which may be compressed.
+
+    In such a file, a node records the protocol steps that belong to none of its sites (incarnations).
+    """
     names = tuple(suffix.replace(".jsonl", ".steps") for suffix in SUFFIXES if ".jsonl" in suffix)
     return path.name.lower().endswith(names) and is_file_or_broken_link(path)
 
 
 def without_copies(paths: Iterable[Path]) -> list[Path]:
-    """Returns the logs of a folder without what copying them has added.
+    """Returns the log files in `paths`, without the duplicates and extra files that copying a folder can add.
 
-    That is the metadata which macOS puts into files `._NAME`, and each file that another one repeats or continues.
-    Those are looked for among files that differ only in their compression, and among the files `*.steps`.
+    macOS's metadata files `._NAME` are dropped. So is a file whose lines are all repeated at the beginning of another
+    file. Only files in the same folder are compared, and only if their names differ just in the compression, or both
+    are `*.steps` files.
     """
     alike: dict[object, list[Path]] = {}
     for path in paths:
@@ -116,7 +132,9 @@ def without_copies(paths: Iterable[Path]) -> list[Path]:
 
 
 def _continues(whole: Path, part: Path) -> bool:
-    """Says whether one file begins with all the lines of another."""
+    """Returns whether the file `whole` begins with all the lines of the file `part`, which must have more than a
+    header.
+    """
     with (
         contextlib.suppress(InputError, *unreadable()),
         opened(whole, may_be_cut=True) as longer,
@@ -132,12 +150,15 @@ def _continues(whole: Path, part: Path) -> bool:
 
 
 def is_file_or_broken_link(path: Path) -> bool:
-    """Says whether an entry of a directory is meant to be a regular file."""
+    """Returns whether a directory's entry is a regular file, or a link whose target is missing."""
     return path.is_file() or not path.exists()
 
 
 def is_misnamed_trace(path: Path) -> bool:
-    """Says whether a file lacks the name of a trace, but begins like one, or is one that logrotate has renamed."""
+    """Returns whether a file seems to be a trace although its name lacks a trace's suffix.
+
+    That is so if the file begins with a trace's header, or has a name such as `a.jsonl.1`, as logrotate gives it.
+    """
     if is_trace(path) or path.name.startswith(".") or has_node_steps(path) or not path.is_file():
         return False
     if re.search(r"\.jsonl[.-]\d", path.name.lower()):
@@ -155,9 +176,10 @@ def plain(word: str, known: Collection[str]) -> str:
 
 
 def mistyped(word: str, known: Iterable[str]) -> str:
-    """Returns the known word of which `word` is a typo, as `multicats` is of `multicast`, or "".
+    """Returns the word in `known` of which `word` is a typo, as `multicats` is of `multicast`, or "" if there is none.
 
-    Short words and words that contain a known one are ignored, since they may well be other words.
+    Short known words are ignored, and so are those that `word` contains, because `word` may then really be a different
+    word.
     """
     from difflib import get_close_matches
 
@@ -167,7 +189,9 @@ def mistyped(word: str, known: Iterable[str]) -> str:
 
 
 def meant_by(word: str, known: Collection[str]) -> str:
-    """Returns the known word of which this one is another form, as `delivered` is of `deliver`, or nothing."""
+    """Returns the word in `known` of which `word` is an inflection, as `delivered` is of `deliver`, or "" if there is
+    none.
+    """
     lower = word.strip().lower()
     regular = next((each for each in known if lower.startswith(each) and INFLECTED.fullmatch(lower, len(each))), "")
     return regular or IRREGULAR.get(lower, "")

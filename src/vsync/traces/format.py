@@ -50,34 +50,40 @@ _OTHER_FORMATS: Final = {
 }
 _SHORTEST_HEADER: Final = f'{{"format":"{FORMAT}","version":{VERSION}}}'
 PROTOCOLS: Final = 2
-"""The version of the protocols: their steps in traces of other versions cannot be checked or compared."""
+"""The version of vsync's protocols. Protocol steps that another version has recorded cannot be checked or compared."""
 PROMISED: Final = ("CausalAcrossPrimitives",)
-"""What this project's own sites promise beyond the usual guarantees."""
+"""The optional guarantees that vsync's own sites promise, in addition to the usual ones."""
 DEFAULT_GROUP: Final = ""
 """The group of events that do not name their group."""
 STANDARD_STREAM: Final = "-"
 GAP: Final = "gap"
-"""The label of a mark that says that events of its process are missing here."""
+"""The label of a `mark` event that says that events of its process are missing at this point."""
 ANYWHERE: Final = "anywhere"
-"""The field of such a mark that says that the place is unknown: events may be missing anywhere in the process's log."""
+"""The field of a gap that says that its position is unknown: events may be missing anywhere in the process's log."""
 END_OF_LOG: Final = "end of log"
 NEXT_PART: Final = "continued in the next part"
 END_LABELS: Final = (END_OF_LOG, NEXT_PART)
-"""The labels of the mark with which a file ends if its header has `marks_end`. See `vsync.traces.ends`."""
+"""The labels of the end marker, the last line of a file whose header has `marks_end`. See `vsync.traces.ends`."""
 FAILURE: Final = "failure of the application"
-"""In the configuration of a trace of `vsync.testing`: its `error`, its `steps`, and a `table` of two states."""
+"""A key in the header's configuration of a trace from `vsync.testing`. Its value describes the `Failure`."""
 SHUT_DOWN: Final = "shut down"
-"""Beside `FAILURE`: the processes that ran until the run failed. Their crashes are only the end of the simulation."""
+"""A configuration key that accompanies `FAILURE`. It lists the processes that were still running when the run failed.
+
+Their crash events only record the end of the simulation.
+"""
 TIMELINE: Final = "timeline"
-"""Beside `FAILURE`: the steps of the run in the application's terms, without bodies. `vsync show` draws these."""
+"""A configuration key that accompanies `FAILURE`. It has the run's narrated steps, which `vsync show` draws.
+
+The steps are in the application's terms, and have no message bodies.
+"""
 CONFORM: Final = "conform"
-"""In the configuration of a trace of `vsync conform`: the settings and the scenario of the run."""
+"""A key in the header's configuration of a trace from `vsync conform`. It has the run's settings and scenario."""
 GROUP_NAME: Final = "group_name"
-"""The field of an install in which a node says what users call the group."""
+"""The field of an install event in which a node records the name by which users know the group."""
 NAMES: Final = "names"
-"""In the configuration of a trace: the names of its processes or groups."""
+"""A key in a header's configuration. It maps the identifiers of processes or groups to their display names."""
 SETUP_MOVES: Final = "setup moves"
-"""In the configuration of a trace of `vsync scenario`: how many of its first moves only set the scene."""
+"""A key in the configuration of a trace from `vsync scenario`. It counts the first moves that only set the scene."""
 CBCAST: Final = "cbcast"
 ABCAST: Final = "abcast"
 UNIFORM: Final = "uniform"
@@ -122,8 +128,8 @@ class Header:
         incomplete: The processes whose logs may be missing, begin late or end early; True stands for all.
         release: The version of vsync that wrote the trace; None before 0.2.0 and if another program wrote it.
         complete: Whether the logs have no gaps and record every crash and leave.
-        records: Kinds of events that the source records, so that none has happened if the trace has none.
-        marks_end: Whether the writer promises to end the file with an end mark.
+        records: The kinds of events that the source always records. If the trace has none of a kind, none happened.
+        marks_end: Whether the writer promises to end the file with an end marker, which shows that it is complete.
         constants: What a user's trace module gets as the record `Given`.
     """
 
@@ -147,12 +153,18 @@ class Header:
 
 
 _HEADER_FIELDS: Final = frozenset((*attrs.fields_dict(Header), "format", "forbidden"))
-"""`forbidden` is in the samples that TLC must reject, and names the line."""
+"""The known fields of a header.
+
+`forbidden` occurs in the sample traces that TLC must reject, and names the bad line.
+"""
 
 
 @attrs.frozen(kw_only=True)
 class Installed:
-    """A process installs a view. `came_with` are the members that, it is told, come from the same view as it does."""
+    """The event that a process installs a view.
+
+    `came_with` lists the members that, as the system reports, come from the same previous view as this process.
+    """
 
     kind: ClassVar[str] = "install"
     line: int
@@ -182,7 +194,7 @@ class Multicasted:
 
 @attrs.frozen(kw_only=True)
 class Delivered:
-    """A process delivers a message. `sender` is the sender that it was told, if any."""
+    """The event that a process delivers a message. `sender` is the sender that the system reported, if any."""
 
     kind: ClassVar[str] = "deliver"
     line: int
@@ -193,13 +205,18 @@ class Delivered:
 
 
 class Queued(Multicasted):
-    """A multicast that belongs to no view, because its system held it back until a later one, as its profile allows."""
+    """A multicast that the system queued, and sent only in a later view, as some profiles allow.
+
+    It belongs to no view.
+    """
 
     __slots__ = ()
 
 
 class Unsent(Delivered):
-    """A delivery whose multicast may be in a part of a log that is missing."""
+    """A delivery of a message that has no multicast in the trace, because the multicast may be in a missing part of a
+    log.
+    """
 
     __slots__ = ()
 
@@ -218,7 +235,7 @@ class Left:
 class Crashed:
     """A process crashes. It has no further events, in any group.
 
-    `leaving` lists the groups that it had asked to leave, and was still in as far as it knew.
+    `leaving` lists the groups that the process had asked to leave, but had not yet left as far as it knew.
     """
 
     kind: ClassVar[str] = "crash"
@@ -239,7 +256,7 @@ class JoinAsked:
 
 @attrs.frozen(kw_only=True)
 class Marked:
-    """A mark of the application, for people and for other tools."""
+    """A `mark` event: a note with any `label`, which an application records for people or for other tools."""
 
     kind: ClassVar[str] = "mark"
     line: int
@@ -276,7 +293,10 @@ class ToldSafe:
 
 @attrs.frozen(kw_only=True)
 class Stepped:
-    """A state machine took an action; `variables` are those of its process or site afterwards."""
+    """A protocol event: a state machine took the TLA+ `action`.
+
+    `variables` has its process's or site's state afterwards.
+    """
 
     line: int
     action: str
@@ -288,7 +308,9 @@ class Stepped:
 
 @attrs.frozen(kw_only=True)
 class Moved:
-    """The environment made a move, described by `fields`."""
+    """A choice of the simulator, such as a packet's arrival or a crash, which is recorded so that the run can be
+    replayed.
+    """
 
     line: int
     move: str
@@ -310,7 +332,7 @@ Event = ServiceEvent | Stepped | Moved
 
 
 def failure_of(header: Header) -> "Failure | None":
-    """Returns how the application has failed in the run of a trace, if the header says so."""
+    """Returns the description of the application's failure that a trace's header contains, or None if it has none."""
     try:
         return msgspec.convert(header.configuration.get(FAILURE), Failure)
     except msgspec.ValidationError:
@@ -318,11 +340,15 @@ def failure_of(header: Header) -> "Failure | None":
 
 
 Fault = tuple[float, tuple[str, ...], str, str]
-"""The time of a fault, and the subjects, the verb and the rest of its sentence."""
+"""A fault in a simulated run: its time, followed by the subjects, the verb and the rest of the sentence about it."""
 
 
 class Divergence(msgspec.Struct):
-    """Where two replicas begin to differ: the `steps` that are to blame, by number, and the `step` that decides it."""
+    """Describes the first point in a run at which two replicas differ.
+
+    `sentence` says what differs. `steps` has the number and the text of each step that contributes to the difference.
+    `step` is the number of the decisive step. `advice` has hints for the user.
+    """
 
     sentence: str
     steps: list[tuple[int, str]]
@@ -330,7 +356,7 @@ class Divergence(msgspec.Struct):
     step: int
 
     def lines(self) -> list[str]:
-        """Returns it as a report has it."""
+        """Returns the lines of text that describe this divergence in a report."""
         steps = (f"  step {number}: {text}" for number, text in self.steps)
         return [f"The first divergence: {self.sentence}", *steps, *self.advice]
 
@@ -342,18 +368,21 @@ class Failure(msgspec.Struct):
     steps: list[str]
     table: list[tuple[str, str]]
     faults: list[Fault] = msgspec.field(default_factory=list)
-    """The failure itself is the last."""
+    """The faults of the run, in order. The last entry is the application's failure itself."""
     main: str = ""
-    """The application as `vsync replay --main` takes it, if it is a function that can be imported."""
+    """The value for `vsync replay --main` that names the application, or "" if it is not an importable function."""
     divergence: Divergence | None = None
     journals: str = ""
-    """The folder of the run's journals, if it has any."""
+    """The folder with the run's journals (the recorded inputs of the application), or "" if there are none."""
     repeat: str = ""
-    """How to make the run again, if one line says that."""
+    """A one-line instruction for repeating the run, or "" if there is none."""
 
 
 def of_other_protocols(header: Header) -> str:
-    """Returns why the protocol events of a trace cannot be checked or compared; empty if they can."""
+    """Returns a note for the user if a trace was recorded by another version of the protocols, and otherwise "".
+
+    The protocol events of such a trace cannot be checked or compared.
+    """
     if header.protocols == PROTOCOLS:
         return ""
     return (
@@ -363,7 +392,7 @@ def of_other_protocols(header: Header) -> str:
 
 
 class AnotherTrace(InputError):
-    """The header of another trace begins at `line`: the file has several, one after the other."""
+    """Raised if a file contains several concatenated traces. `line` is the line of the second header."""
 
     def __init__(self, name: str, line: int) -> None:
         self.line = line
@@ -374,7 +403,7 @@ class AnotherTrace(InputError):
 
 
 class NoHeader(InputError):
-    """A file is empty, or ends within its first line."""
+    """Raised if a file has no header, because it is empty or ends in the middle of its first line."""
 
 
 @contextlib.contextmanager
@@ -408,13 +437,15 @@ def open_trace(path: Path | str) -> Iterator["TraceReader"]:
 
 
 class TraceReader(JsonLines):
-    """Reads a trace line by line: the header at once, the events by iterating over the reader, once.
+    """Reads a trace line by line.
 
-    After the iteration, `truncated` says whether the last line was incomplete, as after a crash of the writer (such a
-    line is ignored), and `unknown` counts the events whose names this version does not know. A name that is another
-    form of a known one, such as `delivered`, is an error if the process has no events under the known name.
+    The constructor reads the `header`. Iterate over the reader to get the events, which is possible only once.
 
-    The end mark is no event. The reader skips it, and keeps its label in `end_label`.
+    After the iteration, `truncated` says whether the last line was incomplete, as after a crash of the writer. Such a
+    line is ignored. `unknown` counts the events whose names this version does not know. An inflected name, such as
+    `delivered`, is an error if the process has no events under the right name.
+
+    The end marker, which shows that a log is complete, is not yielded as an event. Its label is stored in `end_label`.
     """
 
     def __init__(self, stream: BinaryIO, name: str) -> None:
@@ -437,7 +468,9 @@ class TraceReader(JsonLines):
         self.begin_log(first)
 
     def begin_log(self, header: dict[str, Any]) -> None:
-        """Takes the JSON object of the header that applies from here on."""
+        """Validates the JSON object `header`, and makes it the header for all following lines, as when a new log
+        begins.
+        """
         self.header, self.end_label = self._header(header), ""
         self._known = None if self.header.processes is None else frozenset(self.header.processes)
 
@@ -450,11 +483,14 @@ class TraceReader(JsonLines):
         self.finish()
 
     def objects(self) -> Iterator[tuple[int, dict[str, Any]]]:
-        """Yields the number and the JSON object of each further line except the end mark, without checking them."""
+        """Yields the line number and the unvalidated JSON object of each remaining line, except for the end marker."""
         return ((line, fields) for line, fields in super().objects() if not self._takes_end_mark(fields))
 
     def has_had(self, kind: str, process: str) -> None:
-        """Records that the caller took an event of this kind from `rows` without calling `event`."""
+        """Records that `process` has an event of the kind `kind`, for a caller that has bypassed the method `event`.
+
+        `finish` needs this to decide whether an inflected name, such as `delivered`, is a mistake.
+        """
         self._who[kind].add(process)
 
     def finish(self) -> None:
@@ -511,7 +547,10 @@ class TraceReader(JsonLines):
         )
 
     def _takes_end_mark(self, fields: dict[str, Any]) -> bool:
-        """Notes the end mark, and says whether this line is that. Without the promise, it is a mark like any other."""
+        """Returns whether `fields` is the log's end marker, and if so, stores its label in `end_label`.
+
+        If the header has promised no end marker, such a line is an ordinary `mark` event, and the result is False.
+        """
         may_end = self.header.marks_end and fields.get("label") in END_LABELS
         if may_end and plain(str(fields.get("event")), KINDS) == Marked.kind:
             self.end_label = fields["label"]
@@ -651,7 +690,7 @@ class TraceReader(JsonLines):
         )
 
     def _number(self, fields: dict[str, Any], key: str) -> int:
-        """Returns the number of a view."""
+        """Returns the view number in `fields[key]`. Raises InputError unless it is an integer of at least 1."""
         number: int = self._take(fields, key, int, "an integer")
         if number < 1:
             self._refuse(f'"{key}" is {number}, but must be at least 1', "if your views begin with 0, add 1 to each")
@@ -716,13 +755,16 @@ class TraceReader(JsonLines):
 
 @functools.lru_cache(maxsize=1024)
 def _view_of(number: int, members: tuple[str, ...]) -> View:
-    """Returns a view, which all who install it share."""
+    """Returns the `View` with this number and these members.
+
+    It is cached, so that all its installs share one object.
+    """
     return View(id=number, members=tuple(map(sys.intern, members)))
 
 
 @functools.lru_cache(maxsize=1024)
 def _is_like_a_kind(name: str) -> bool:
-    """Says whether a name is about one typo away from that of an event which the guarantees are about."""
+    """Returns whether an unknown event name resembles, within about one typo, a kind of event that is checked."""
     from difflib import get_close_matches
 
     return bool(get_close_matches(name.lower(), CHECKED_KINDS, 1, cutoff=0.75))
@@ -734,11 +776,11 @@ def _without_null(fields: dict[str, Any]) -> dict[str, Any]:
 
 
 def _numbered(value: Any) -> str:
-    """Returns the name of a process or a message that is called by a whole number, and nothing for anything else."""
+    """Converts an integer to the name that it stands for, such as 7 to "7". Returns "" for any other value."""
     return str(value) if isinstance(value, int) and not isinstance(value, bool) else ""
 
 
 def _json(value: Any) -> str:
-    """Returns a value as JSON, shortened if it is long: a number has no quotes, and a string has."""
+    """Formats a value as JSON for an error message, shortened if it is long. JSON shows whether it is 1 or "1"."""
     text = json.dumps(value)
     return text if len(text) <= SHOWN_MAX else text[:SHOWN_MAX] + "..."

@@ -3,18 +3,21 @@
 A process may be in several groups, each with its own views. A guarantee about views concerns one group, and is checked
 on the events of that group. A guarantee about messages alone is checked on all groups together.
 
-Normally a message is addressed to one group, and identified by that group and its name. A message with a list of
-destinations is identified by its name alone. Its sender may be a client, a process outside these groups: then the
-multicast belongs to no group. A delivery belongs to those groups of the list in which the process is a member at that
-moment. If there are none, and the list does not name the process itself, the delivery is an error. It then counts as a
-delivery outside any view, in all groups of the list. If the list names only processes, it is *misdelivered* instead.
+Normally a message is addressed to one group, and identified by that group and its name.
 
-A name in a list is that of a group if any event of the trace names the group, be it a later one; and that of a process
-if this has an event or is a member of a view. So the verdict does not depend on the order of the logs. A checker that
-sees the events as they happen knows only the names so far. Any other name may be a group whose views are not recorded.
+A message may instead have a list of destinations, and is then identified by its name alone. If its sender is a client,
+outside all these groups, the multicast belongs to no group. A delivery belongs to the listed groups of which the
+process is a member at that moment. If the process is in none of them, and is not listed itself, the delivery is an
+error. Such a delivery counts in all listed groups, as a delivery outside any view. If the list names only processes,
+the delivery is called *misdelivered* instead.
 
-The Python checker uses this module, and so does the code that writes a trace as TLA+ for TLC. The specification has
-its own definition of the same rules.
+A name in a list denotes a group if any event of the trace, even a later one, names that group. It denotes a process if
+that process has an event, or is a member of a view. So the verdict does not depend on the order of the logs. A checker
+that sees the events as they happen knows only the names so far. Any other name may be a group whose views are not
+recorded.
+
+The Python checker uses this module, and so does the code that writes a trace as TLA+ for TLC. The specification has its
+own definition of the same rules.
 
 Spec: VSGroups. Paper: Birman and Joseph 1987, sections 3.1 and 4 (destination lists).
 """
@@ -56,10 +59,14 @@ def key_of(event: AboutMessage) -> MessageKey:
 class Placed:
     """An event, and the groups to which it belongs.
 
-    For an event about a message, the other fields describe the message, as far as its multicast is known: `primitive`
-    is the kind of multicast; `listed` says whether it has a list of destinations; `to` are the known groups to which it
-    is addressed, and the event's own process if the list names it; or the whole list, if that names only processes.
-    `misdelivered` says that the event is a delivery to a process that such a list lacks.
+    For an event about a message, the other fields describe the message, as far as its multicast is known.
+
+    Attributes:
+        primitive: The kind of the multicast.
+        listed: Whether the message was sent to a list of destinations, and not to one group.
+        to: The known groups to which the message is addressed, plus the event's own process if the list names it. If
+            the list names only processes, this is the whole list.
+        misdelivered: Whether the event is a delivery at a process that is missing from such a list of processes.
     """
 
     event: ServiceEvent
@@ -71,7 +78,7 @@ class Placed:
 
 
 def named_groups(events: Iterable[ServiceEvent]) -> tuple[str, ...]:
-    """Returns the groups that the events of a whole trace name, in the order of these events."""
+    """Returns the names of the groups that occur in a whole trace's events, in the order of their first occurrence."""
     events = list(events)
     listed = {key_of(event) for event in events if isinstance(event, Multicasted) and event.to is not None}
     naming = [
@@ -84,16 +91,19 @@ def named_groups(events: Iterable[ServiceEvent]) -> tuple[str, ...]:
 
 
 def _named_processes(event: ServiceEvent) -> tuple[str, ...]:
-    """Returns the names that an event shows to be processes. Marks and requests to join are in no history."""
+    """Returns the names that an event proves to be processes: its own process, and the members of an installed view.
+
+    A mark or a request to join proves nothing, because no guarantee considers these events.
+    """
     if isinstance(event, Installed):
         return event.process, *event.view.members
     return () if isinstance(event, (Marked, JoinAsked)) else (event.process,)
 
 
 class Groups:
-    """The groups of a trace, their members, and the destinations of each message.
+    """Assigns the events of a trace to their groups, one event at a time, by tracking memberships and destinations.
 
-    `known` are those groups that are known before the first event.
+    `known` names the groups that are known before the first event.
     """
 
     def __init__(self, known: Iterable[str] = ()) -> None:
@@ -114,7 +124,10 @@ class Groups:
         return groups
 
     def place(self, event: ServiceEvent) -> Placed:
-        """Returns the next event with its groups. Marks and requests to join have none."""
+        """Processes the next event, and returns it with the groups that it belongs to.
+
+        Marks and requests to join have none.
+        """
         self._processes.update(_named_processes(event))
         placed = self._placed(event)
         for group in placed.groups:

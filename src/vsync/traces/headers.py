@@ -1,8 +1,8 @@
-"""Makes one header of those of the logs of a run.
+"""Merges the headers of a run's logs into one header for the joined trace.
 
-A header that lacks a field says nothing about it, so a client needs only the shortest one. Where those that have a
-field differ, the run promises only what all of them promise, and the report names the rest. The fields `processes`,
-`incomplete` and `complete` speak for their own log alone.
+A header that lacks a field says nothing about that field, so a client's log needs only a minimal header. If the headers
+disagree about a field, the run promises only what all of them promise, and the report names the rest. The fields
+`processes`, `incomplete` and `complete` apply only to their own log.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -18,13 +18,13 @@ if TYPE_CHECKING:
 JOINED: Final = "logs joined"
 """The key in the configuration of a joined trace that holds the number of logs."""
 IGNORED: Final = "ignored in headers"
-"""The key for the phrases that name what the headers of the logs have, and the joined one has not."""
+"""The key in a joined trace's configuration that lists, as phrases, what was dropped when the headers were merged."""
 _UNKNOWN: Final = 'the unknown field "'
 _ONLY_SOME: Final = ' in "{}", which only some of these lists have'
 
 
 def release_order(release: str | None) -> "Version":
-    """Returns the key by which releases are ordered. A header may have none, or any text; that counts as the oldest."""
+    """Returns a sort key for the `release` of a header. A missing or malformed release sorts as the oldest."""
     from packaging.version import Version  # only here: most commands compare none, and a browser does not have it
 
     try:
@@ -36,11 +36,15 @@ def release_order(release: str | None) -> "Version":
 def common_header(
     headers: Sequence[Header], lacking_parts: Sequence[str], about_ends: dict[str, Any], unknown_fields: Iterable[str]
 ) -> Header:
-    """Returns one header for all. Raises InputError if they name different runs or profiles.
+    """Merges the headers of a run's logs into the header of the joined trace.
 
-    It names no run, because the joined trace is not one of that run's logs. It has their latest release, whose
-    events a reader may not know. `lacking_parts` are the processes whose rotated logs have gaps. `about_ends`
-    is added to the configuration.
+    `lacking_parts` names the processes whose rotated logs have gaps. `about_ends` is added to the configuration.
+    `unknown_fields` are the fields of the headers that this version does not know.
+
+    The result names no run, because the joined trace is not itself a log of that run. It has the latest release among
+    the logs, because an older reader may not know that release's events.
+
+    Raises InputError if the headers name different runs or profiles.
     """
     first = headers[0]
     runs = sorted({*_given(headers, "run")})
@@ -80,12 +84,14 @@ def common_header(
 
 
 def unknown_phrases(fields: Iterable[str]) -> list[str]:
-    """Returns a phrase for each of these fields of a header, which the format does not have."""
+    """Returns a phrase such as 'the unknown field "x"' for each of these unknown fields of a header, for use in a
+    report.
+    """
     return [f'{_UNKNOWN}{name}"' for name in sorted(fields)]
 
 
 def ignored_when_joined(header: Header) -> list[str]:
-    """Returns the phrases that the header of a joined trace lists."""
+    """Returns the phrases that say what was dropped from the logs' headers when the trace with `header` was joined."""
     phrases = header.configuration.get(IGNORED)
     return [*map(str, phrases)] if isinstance(phrases, list) else []
 
@@ -96,13 +102,15 @@ def unknown_when_joined(header: Header) -> list[str]:
 
 
 def not_shared(header: Header, field: str) -> list[str]:
-    """Returns the names that only some headers of a joined trace have in this field."""
+    """Returns the guarantees that only some of a joined trace's logs listed in `field`, "guarantees" or "promises"."""
     ending = _ONLY_SOME.format(field)
     return [phrase.removesuffix(ending) for phrase in ignored_when_joined(header) if phrase.endswith(ending)]
 
 
 def _phrases_not_shared(headers: Sequence[Header]) -> Iterator[str]:
-    """Yields a phrase for each claim that the run does not make, because only some of its headers do."""
+    """Yields a phrase for each claim, such as a guarantee, that only some of the headers make, and that is thus
+    dropped.
+    """
     for field in ("guarantees", "promises"):
         lists = _given(headers, field)
         for name in _in_any(lists):

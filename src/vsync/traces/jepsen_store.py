@@ -41,7 +41,7 @@ _OUTERMOST_VERDICT: Final = re.compile(rb"^[{ ]:valid\? (true|false)|^\{.*:valid
 
 @attrs.frozen(kw_only=True)
 class Run:
-    """What the files around a history say about it. All is empty for a history that is not in the folder of a run.
+    """What the other files of a Jepsen run say about a history. All fields are empty if it is not in a run's folder.
 
     Attributes:
         test: The name of the test.
@@ -61,7 +61,7 @@ class Run:
 
 
 def run_of(history: Path) -> Run:
-    """Returns what is known about the run to which a history belongs."""
+    """Reads what the other files in a Jepsen history's folder, such as `results.edn`, say about its run."""
     folder = history.parent.resolve()
     if not history.name.startswith(HISTORY_NAMES) or not _is_run(folder):
         return Run()
@@ -89,10 +89,13 @@ def run_of(history: Path) -> Run:
 
 
 def histories_in(folder: Path) -> list[Path]:
-    """Returns one history for each run in and below a folder, and the other files that are not hidden.
+    """Returns the paths of the client histories in and below a folder.
 
-    A run without a history is represented by its folder, so that it does not pass unnoticed. Beside runs, other files
-    count only if they begin like histories.
+    Each Jepsen run contributes one history file. A run without such a file contributes its folder, so that the run does
+    not pass unnoticed.
+
+    Files outside any run are included too, unless they are hidden. If there is at least one run, such files are
+    included only if they begin like histories.
     """
     of_runs, others, seen = [], [], set()
     folders, links = [folder], list[Path]()
@@ -119,7 +122,10 @@ def histories_in(folder: Path) -> list[Path]:
 
 
 def is_of_jepsen(path: Path) -> bool:
-    """Says whether a file begins like Jepsen's output, or a folder has such output and no trace of ours."""
+    """Returns whether a file or a folder is the output of Jepsen.
+
+    A file is recognized by its beginning. A folder counts if it contains such output, and no vsync trace.
+    """
     if not path.is_dir():
         start = _start_of(path)
         # An empty history shows what it is only by its name.
@@ -135,7 +141,7 @@ def _is_run(folder: Path) -> bool:
 
 
 def _files_named(folder: Path, names: Iterable[str]) -> Iterator[Path]:
-    """Yields the files that a folder has with these names, compressed or not."""
+    """Yields the files in `folder` that have one of the `names`, with or without a suffix for compression."""
     return filter(Path.is_file, (folder / f"{name}{suffix}" for name in names for suffix in _COMPRESSED))
 
 

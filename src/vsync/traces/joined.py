@@ -52,7 +52,10 @@ from vsync.traces.writer import encoded, header_fields
 
 @attrs.frozen(kw_only=True)
 class Joined:
-    """How a trace was made of several files. `first_lines` says for each file where it begins in the trace."""
+    """The result of `join`.
+
+    `first_lines` gives, for each input file, the line of the joined trace at which it begins.
+    """
 
     first_lines: dict[str, int]
 
@@ -61,10 +64,10 @@ def join(files: Sequence[tuple[str, Path]], target: Path, *, origins: bool = Fal
     """Writes the logs of several nodes as one trace.
 
     Args:
-        files: The logs, each with the name by which messages call it. Each is read once, so it may be a pipe.
+        files: The logs, each as its name for error messages and its path. Each is read once, so it may be a pipe.
         target: The file to write.
         origins: Whether each event gets a field with its original file and line.
-        marks_end: Whether the trace gets an end mark of its own.
+        marks_end: Whether the trace gets an end marker of its own.
 
     Returns:
         Where each log begins.
@@ -97,23 +100,27 @@ def join(files: Sequence[tuple[str, Path]], target: Path, *, origins: bool = Fal
 
 @attrs.define
 class _Log:
-    """What is known of one log, which may have several parts."""
+    """What has been learnt about one log while joining. A rotated log consists of several files (parts)."""
 
     running: dict[str, bool] = attrs.field(factory=dict)
-    """For each of its processes: whether it has not crashed."""
+    """For each process of the log: True unless its last event is a crash."""
     writers: set[str] = attrs.field(factory=set)
-    """Those that have events other than marks and crashes, which a supervisor may have logged for them."""
+    """The processes that write this log themselves. Marks and crashes do not count, as a supervisor may log those."""
     with_gaps: set[str] = attrs.field(factory=set)
     clock: int = 0
     end: EarlyEnd | None = None
-    """How the latest part falls short, if it does."""
+    """How the log's latest part ends early, or None if that part is complete."""
     promises_a_part: bool = False
     has_mark: bool = True
-    """Whether its header promises an end mark, and its events are not taken from other logs."""
+    """Whether the log's end can be verified: its header promises an end marker or completeness, and no event is
+    imported.
+    """
 
 
 class _Joiner:
-    """Copies the events of one file after the other to `body`, and collects what the header has to say about them."""
+    """Copies the events of several log files to the stream `body`, and collects the facts for the joined trace's
+    header.
+    """
 
     def __init__(self, body: BinaryIO, *, origins: bool) -> None:
         self.written = 0  # lines
@@ -128,7 +135,10 @@ class _Joiner:
         self._late_starts: list[LateStart] = []
 
     def add(self, name: str, reader: TraceReader) -> None:
-        """Copies a file. It may contain several logs, each with its header."""
+        """Appends the events of one file to the joined trace.
+
+        The file may contain several logs, each with its own header.
+        """
         before = self.written
         log = self._begin(name, _of_a_node(name, reader.header), before + 1)
         for line, fields in reader.objects():
@@ -162,7 +172,10 @@ class _Joiner:
         self._unknown_fields |= reader.unknown_fields
 
     def add_gaps_of_others(self) -> None:
-        """Repeats the gaps that one log declares for a process of another. Their place in that one is unknown."""
+        """Writes an extra gap for each process whose gap was declared in a log that the process does not write itself.
+
+        The position of such a gap in the process's own log is unknown, so the extra gap has the field `ANYWHERE`.
+        """
         writers = {process for log in self._logs.values() for process in log.writers}
         declared = {process for log in self._logs.values() for process in log.with_gaps - log.writers}
         for process in sorted(declared & writers):
@@ -183,7 +196,11 @@ class _Joiner:
         return common_header(self._headers, self._continuity.with_gaps(), configuration, self._unknown_fields)
 
     def _begin(self, name: str, header: Header, line: int) -> _Log:
-        """Begins a log, or a further part of one, whose header stands on this line of the trace."""
+        """Processes the header of a log, or of a further part of a rotated log, and returns the record of that log.
+
+        `line` is the header's line in the joined trace. If the end of the previous part is missing, a gap is written
+        there.
+        """
         part = part_of(header)
         if part and (header.run, part.log) not in self._logs:
             self._late_starts += late_starts(header, name)
@@ -203,7 +220,10 @@ class _Joiner:
         return log
 
     def _finish(self, name: str, log: _Log, reader: TraceReader, *, is_last: bool) -> None:
-        """Ends a log or a part. `is_last` says that the file ends here, too."""
+        """Records whether the log or part that `reader` has just finished is complete.
+
+        `is_last` says that the file ends too.
+        """
         header = self._headers[-1]
         if header.incomplete is True and not is_rotated(header):  # it speaks only for its own processes
             self._headers[-1] = attrs.evolve(header, incomplete=tuple(log.running))
@@ -225,7 +245,7 @@ class _Joiner:
 
 @contextlib.contextmanager
 def _opened(name: str, path: Path) -> Iterator[TraceReader]:
-    """Opens a log; errors call it by its name for people."""
+    """Opens the log at `path` for reading, and makes error messages refer to it as `name`."""
     try:
         with open_trace(path) as reader:
             yield reader
@@ -235,7 +255,7 @@ def _opened(name: str, path: Path) -> Iterator[TraceReader]:
 
 
 def _of_a_node(name: str, header: Header) -> Header:
-    """Returns the header of a log. Raises InputError if it is that of a trace made by `join`."""
+    """Returns `header` unchanged, but raises InputError if it belongs to a joined trace and not to a single log."""
     if JOINED in header.configuration:
         raise InputError(f"{name}: this is a merged trace, not the log of a node: leave it out")
     return header

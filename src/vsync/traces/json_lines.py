@@ -21,7 +21,7 @@ SHOWN_MAX: Final = 60
 
 
 class JsonLines:
-    """Reads the objects of a stream. An incomplete last line is ignored."""
+    """Reads a stream with one JSON object on each line. An incomplete last line is ignored."""
 
     def __init__(self, stream: BinaryIO, name: str) -> None:
         self.name = name
@@ -31,12 +31,15 @@ class JsonLines:
 
     @property
     def is_stream_cut(self) -> bool:
-        """After the last line: whether the compressed data stopped short."""
+        """Whether the stream's compressed data was truncated. This is known only after the last line has been read."""
         return is_cut(self._stream)
 
     @property
     def truncated(self) -> bool:
-        """After the last line: whether the file is cut off, in that line or in its compressed data."""
+        """Whether the file ends in the middle of a line or of its compressed data.
+
+        This is known only at the end of the file.
+        """
         return self._has_half_a_line or self.is_stream_cut
 
     @property
@@ -50,12 +53,18 @@ class JsonLines:
             yield self._line, fields
 
     def chunks(self) -> Iterator[tuple[int, list[dict[str, Any]]]]:
-        """Yields the same as `objects`, but faster: the number of a line, and the objects from there on in a list."""
+        """Yields the remaining JSON objects in batches, which is faster than `objects`.
+
+        Each batch is the number of its first line, and the list of the objects on consecutive lines from there.
+        """
         for done, data in self._blocks():
             yield from self._chunks_of(done, data)
 
     def rows(self, decoder: RowDecoder) -> Iterator[tuple[int, list[Row], list[dict[str, Any]]]]:
-        """Yields the same as `chunks`, with rows. The objects are included unless the rows have all their fields."""
+        """Yields the remaining lines in batches of structs (rows), as (first line number, rows, JSON objects).
+
+        The list of JSON objects is empty if the rows have all the fields of their lines, which is the fast case.
+        """
         for done, data in self._blocks():
             if _is_within_limits(data) and (rows := decoder.of_lines(data)):
                 yield done + 1, rows, []
@@ -65,7 +74,11 @@ class JsonLines:
                     yield first, decoder.of_objects(objects), objects
 
     def on_lines(self, lines: Collection[int]) -> Iterator[tuple[int, dict[str, Any]]]:
-        """Yields the objects on the given later lines, which an earlier pass has validated."""
+        """Yields the line number and the JSON object for each of `lines`, and skips all other lines without parsing
+        them.
+
+        The lines must lie ahead in the stream, and an earlier pass must have validated them.
+        """
         for line in sorted(lines):
             raw = next(islice(self._stream, line - self._line - 1, None), b"")
             self._line = line
@@ -76,7 +89,7 @@ class JsonLines:
             yield line, fields
 
     def _blocks(self) -> Iterator[tuple[int, bytes]]:
-        """Yields how many lines have been read, and the next block of whole lines."""
+        """Yields the rest of the stream in blocks of whole lines, each with the number of lines that precede it."""
         while data := self._read(self._stream.read, CHUNK_BYTES):
             yield self._line, data + self._read(self._stream.readline, LINE_BYTES_MAX + 1)
 
@@ -114,7 +127,11 @@ class JsonLines:
             return None
 
     def _at_once(self, data: bytes) -> list[dict[str, Any]]:
-        """Returns the objects on these lines; none if a line is blank or wrong, or if a key may be there twice."""
+        """Decodes a block of lines on the fast path, and returns their JSON objects.
+
+        Returns an empty list if a line is blank or invalid, or may have a duplicate key. The caller must then parse the
+        lines one by one.
+        """
         if not _is_within_limits(data):
             return []
         try:
@@ -181,17 +198,28 @@ _OBJECTS: Final = msgspec.json.Decoder(dict)
 
 
 def _is_within_limits(lines: bytes) -> bool:
-    """Says whether a block may be decoded at once. Otherwise its lines are read one by one, to name the wrong one."""
+    """Returns whether a block of lines is certainly within the limits on length and nesting, and can be decoded at
+    once.
+
+    Otherwise the caller reads the lines one by one, so that an error can name the offending line.
+    """
     return len(lines) <= LINE_BYTES_MAX and not has_too_deep_a_line(lines)
 
 
 def _may_lack_keys(raw: bytes, fields: dict[str, Any]) -> bool:
-    """Says whether decoding may have dropped a key, at any depth. This is quicker than looking at each object."""
+    """Returns whether the line `raw` may have a duplicate key, at any depth, which decoding it into `fields` has
+    dropped.
+
+    This only counts colons, which is quicker than inspecting each object.
+    """
     return raw.count(b":") != msgspec.json.encode(fields).count(b":")
 
 
 def _decoded(text: str) -> Any:
-    """Decodes JSON; the slower decoder says where it is wrong."""
+    """Decodes a JSON text with msgspec.
+
+    If that fails, the standard decoder tries, since its error gives the position.
+    """
     try:
         return _OBJECTS.decode(text)
     except msgspec.DecodeError:
@@ -199,7 +227,7 @@ def _decoded(text: str) -> Any:
 
 
 class _NotJson(Exception):
-    """A line is not JSON: it is wrong or incomplete."""
+    """Raised for a line that is not valid JSON, which includes a line that is incomplete."""
 
 
 def _reject_constant(word: str) -> NoReturn:
@@ -207,5 +235,7 @@ def _reject_constant(word: str) -> NoReturn:
 
 
 def quoted(text: str) -> str:
-    """Returns `text` on one line, shortened if it is long."""
+    """Returns `text` in quotation marks for an error message, escaped to one line of ASCII, and shortened if it is
+    long.
+    """
     return ascii(text if len(text) <= SHOWN_MAX else text[:SHOWN_MAX] + "...")

@@ -38,7 +38,10 @@ def is_too_deep(line: bytes) -> bool:
 
 
 def has_too_deep_a_line(lines: bytes) -> bool:
-    """Says whether a block of valid lines has one that `is_too_deep`, without looking at each."""
+    """Returns whether any line in a block of valid JSON lines nests deeper than `NESTING_MAX`.
+
+    This is faster than calling `is_too_deep` on each line, because a block with only short lines is not searched.
+    """
     # Such a line has an opening and a closing bracket for each level, so it covers one of these stretches.
     stretches = range(0, len(lines), NESTING_MAX)
     has_long_line = any(lines.find(b"\n", start, start + NESTING_MAX) < 0 for start in stretches)

@@ -4,15 +4,17 @@ In a trace, only the order of each process's own events has a meaning; the logs 
 process. The merged sequence keeps the order of each process and puts each multicast before its deliveries. Otherwise it
 follows the file. Both checkers read this sequence, so they agree on the first event that breaks a guarantee.
 
-The merger works on a stream. A delivery (or an event that calls a message stable) waits until the multicast has come,
-and later events of the same process wait behind it. In a trace that is already in causal order, no event waits. At the
-end of the input, some events may still wait, for a multicast that is missing or for each other. Then one of them is let
-through, and merging continues: first an event about a message that nobody multicasts; then one that calls a message
-stable; last a delivery that waits in a cycle. So a correct delivery, which only waits behind such an event, does not
-break Delivery Integrity. The choice does not depend on the order of the logs.
+The merger works on a stream. A delivery or a `safe` event waits until the multicast of its message has come, and later
+events of the same process wait behind it. In a trace that is already in causal order, no event waits.
 
-Spec: VSProperties, "there is no order between the histories of two processes but the one that their messages
-make". Paper: 2.4; Lamport, Time, Clocks, and the Ordering of Events, 1978.
+At the end of the input, some events may still wait, either for a multicast that is missing or for each other. One of
+them is then released, and merging continues. The preferred event is one about a message that nobody multicasts, the
+next choice is a `safe` event, and the last resort is a delivery that waits in a cycle. As a result, a correct delivery
+that only waits behind such an event does not break Delivery Integrity. The choice does not depend on the order of the
+logs.
+
+Spec: VSProperties, "there is no order between the histories of two processes but the one that their messages make".
+Paper: 2.4; Lamport, Time, Clocks, and the Ordering of Events, 1978.
 """
 
 from collections import defaultdict, deque
@@ -33,7 +35,7 @@ def merge(events: Iterable[Event]) -> Iterator[ServiceEvent]:
 
 
 class _Merger:
-    """Merges a stream of events, and keeps those that wait for their causes."""
+    """Sorts a stream of events into causal order, by buffering each event until its message's multicast has come."""
 
     def __init__(self) -> None:
         self._multicast: set[MessageKey] = set()
@@ -42,7 +44,7 @@ class _Merger:
         self._ready: list[tuple[int, str]] = []
 
     def feed(self, event: ServiceEvent) -> Iterator[ServiceEvent]:
-        """Takes the next event, and yields the events that need not wait any more."""
+        """Accepts the next event of the input, and yields all events that can now be output in causal order."""
         queue = self._queues.get(event.process)
         if queue is not None:
             queue.append(event)
@@ -61,7 +63,10 @@ class _Merger:
             yield from self._drain()
 
     def _senders(self) -> dict[MessageKey, str]:
-        """Returns the process that multicasts each message whose multicast waits; the first by name, if several do."""
+        """Returns the sender of each message whose multicast is itself still buffered.
+
+        If several processes multicast the same message, the first in alphabetical order is chosen.
+        """
         senders: dict[MessageKey, str] = {}
         for process in sorted(self._queues, reverse=True):
             for event in self._queues[process]:
@@ -70,7 +75,11 @@ class _Merger:
         return senders
 
     def _let_through(self, senders: dict[MessageKey, str]) -> str:
-        """Returns the process whose first event need not wait any longer, though nobody has multicast its message."""
+        """Chooses the process whose first buffered event is released without its multicast, when all events are stuck.
+
+        `senders` gives the sender of each multicast that is still buffered. The module's docstring has the order of
+        preference.
+        """
         if missing := [min(waiting) for key, waiting in self._waiting.items() if key not in senders]:
             return min(missing)
         if told := [process for process, queue in self._queues.items() if isinstance(queue[0], ToldSafe)]:
@@ -85,7 +94,7 @@ class _Merger:
         return min(passed[passed.index(process) :])
 
     def _drain(self) -> Iterator[ServiceEvent]:
-        """Yields all events whose causes have come, the smallest line first."""
+        """Yields all buffered events that no longer wait for a multicast, the smallest line first."""
         while self._ready:
             _, process = heappop(self._ready)
             yield self._released(self._pop(process))
@@ -99,7 +108,10 @@ class _Merger:
         self._waiting[_cause(event)].append(event.process)
 
     def _released(self, event: ServiceEvent) -> ServiceEvent:
-        """Returns `event`, and marks the events that waited for it as ready."""
+        """Notes that `event` is being output, and returns it.
+
+        If it is a multicast, the events waiting for it become ready.
+        """
         if isinstance(event, Multicasted):
             self._multicast.add((event.group, event.message))
             for process in self._waiting.pop((event.group, event.message), ()):
@@ -107,7 +119,10 @@ class _Merger:
         return event
 
     def _pop(self, process: str) -> ServiceEvent:
-        """Takes the first event from the queue of `process`; the next one becomes ready, or waits for its cause."""
+        """Removes and returns the first buffered event of `process`.
+
+        The next event of that process becomes ready, or starts to wait for the multicast of its message.
+        """
         queue = self._queues[process]
         event = queue.popleft()
         if isinstance(event, Delivered | ToldSafe) and process in self._waiting.get((event.group, event.message), ()):
@@ -124,6 +139,6 @@ class _Merger:
 
 
 def _cause(event: ServiceEvent) -> MessageKey:
-    """Returns the message that must be multicast before an event that waits."""
+    """Returns the key of the message whose multicast a delivery or a `safe` event has to wait for."""
     assert isinstance(event, Delivered | ToldSafe), "only these have their cause elsewhere"
     return key_of(event)

@@ -12,7 +12,10 @@ Cache = dict[str | None, dict[str, int]]
 
 
 class PackedNumbers:
-    """A hash table whose buckets are strings. It takes a fifth of the memory of a dict, but is slower."""
+    """Maps the names of all messages to their numbers, in a hash table whose buckets are strings.
+
+    It takes a fifth of the memory of a dict, but is slower.
+    """
 
     PARTS: Final = 1 << 14
 
@@ -21,7 +24,10 @@ class PackedNumbers:
         self._odd: dict[tuple[int, str], int] = {}  # names that contain the separator
 
     def setdefault(self, group: int, name: str, number: int) -> int:
-        """Returns the number of a message of a group; a new message gets `number`."""
+        """Returns the number of the message `name` in `group`.
+
+        If the message is new, `number` is stored and returned.
+        """
         if "\0" in name:
             return self._odd.setdefault((group, name), number)
         part = self._parts[place := (hash(name) + group) % self.PARTS]
@@ -32,14 +38,15 @@ class PackedNumbers:
 
 
 class PagedNumbers:
-    """The same numbers again, with one page for each part of the file, to prefetch them into the cache.
+    """A second copy of the messages' numbers, in pages that can be loaded into the cache all at once.
 
-    If logs are concatenated, each mentions the messages in much the same order. So a cache miss loads the whole page of
-    the message, and the next thousands of lookups are hits.
+    A page has the messages that first appear in one part of the file. If logs are concatenated, each log mentions the
+    messages in much the same order. So a cache miss loads the whole page of the message, and the next thousands of
+    lookups are hits.
     """
 
     LOADS_MAX: Final = 4
-    """How many pages are loaded at most until the cache is emptied."""
+    """The greatest number of pages that are loaded before the cache is next emptied."""
 
     def __init__(self) -> None:
         self._firsts: list[int] = []  # the first number of each page
@@ -56,7 +63,9 @@ class PagedNumbers:
         self._pages.append(page)
 
     def take(self, number: int, cache: Cache) -> None:
-        """Loads the page with this number into the cache."""
+        """Loads the page that contains the message with this `number` into `cache`, unless `LOADS_MAX` pages are
+        loaded.
+        """
         place = bisect_right(self._firsts, number) - 1
         if place >= 0 and place not in self._taken and len(self._taken) < self.LOADS_MAX:
             self._taken.add(place)

@@ -36,8 +36,8 @@ K = TypeVar("K")
 class Record:
     """The service events of one trace in the order of the file, indexed by line, process and message.
 
-    `fields` are the JSON objects of the lines by line number, as far as they are known. If the events are normalized,
-    `original` may have them as they were recorded.
+    `fields` has the JSON object of each line, by line number, where it is known. If the checker has normalized the
+    events (adjusted them for gaps and the profile), `original` may have the events as they were recorded.
     """
 
     def __init__(
@@ -95,7 +95,7 @@ class Record:
         return [self.at_line[line] for line in sorted(lines)]
 
     def cone(self, lines: Iterable[int]) -> list[int]:
-        """Returns the lines of these events and of all events that happened before them.
+        """Returns the lines of the events on `lines`, and of all events that happened before them (their causal past).
 
         An event happened before another if it came earlier at the same process, if it is the multicast and the other a
         delivery of the same message, or if a chain of such steps leads from one to the other.
@@ -112,11 +112,14 @@ class Record:
         return sorted(event.line for name, until in reached.items() for event in self.of_process[name][:until])
 
     def around(self, lines: Iterable[int]) -> list[int]:
-        """Returns these lines, and those of all events that concern their processes and messages.
+        """Returns `lines`, plus the lines of the events that give them their context.
 
-        These are the events by which the processes enter and leave views, the deliveries of the messages by these
-        processes, and the multicasts of the messages, each with such events of its sender up to then. So if a process
-        passes through a view without a delivery of one of these messages, it does so in the whole trace.
+        For the processes of the given events, the context is all installs, leaves and crashes, and all deliveries and
+        `safe` events of the given events' messages. It also includes the multicasts of these messages, each with the
+        same kinds of events of its sender up to that multicast.
+
+        So the selection cannot mislead: if it shows a process passing through a view without delivering one of these
+        messages, the same is true in the whole trace.
         """
         given = self.only(set(lines))
         processes = {event.process for event in given}

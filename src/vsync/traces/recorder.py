@@ -26,7 +26,7 @@ class Recorder:
     """Writes the log of one process to a new file, for `vsync check`.
 
     Each line is flushed at once, so a crash of the process loses none. Threads may share a recorder. Use it as a
-    context manager, or call `close`, which writes the end mark. Without that mark, the checker assumes that the log
+    context manager, or call `close`, which writes an end marker. Without that marker, the checker assumes that the log
     may end early. Every recording method takes further fields of its event as keywords, such as `group="orders"`, and
     raises `InputError` if the trace format does not allow the event.
 
@@ -130,11 +130,11 @@ class Recorder:
         self.mark(GAP)
 
     def close(self) -> None:
-        """Writes the end mark, and closes the file."""
+        """Writes the end marker, which shows that the log is complete, and closes the file."""
         try:
             with self._lock:
                 self._mark_end(self.process)
-                self._append(b"")  # whatever a full disk has left
+                self._append(b"")  # write what is still buffered after a full disk
         finally:
             self._file.close()
 
@@ -151,7 +151,10 @@ class Recorder:
                 self._append(encoded(end_mark(process)))
 
     def _append(self, line: bytes) -> None:
-        """Writes a line. What a full disk does not take is kept for the next call, so that the log has no hole."""
+        """Appends a line to the file.
+
+        If the disk is full, the unwritten rest is buffered and retried by the next call, so that the log has no hole.
+        """
         rest, self._unwritten = self._unwritten + line, b""
         try:
             while rest:

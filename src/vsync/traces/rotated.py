@@ -1,13 +1,16 @@
-"""Puts the parts of a node's rotated trace together again, as far as they are still there.
+"""Reassembles the files (*parts*) of a node's rotated trace, as far as they still exist.
 
-The header of each part names its log and its number. A further part begins with *restated* lines: a gap, the current
-views, and another gap. They stand in for the earlier parts, and are left out if the previous part is there.
-If no earlier part is, only the views are kept: the header says that the beginning is missing.
+The header of each part names its log, and gives the part's number. Each part after the first begins with *restated*
+lines: a gap, the current views, and another gap. These lines stand in for the earlier parts, and are dropped if the
+previous part is present. If no earlier part is present, only the views are kept, and the header says that the beginning
+is missing.
 
-Every part is declared `incomplete`, because rotation removes the oldest ones. But a log that has its parts from the
-first on has no gap, and a missing later part shows in the end mark of the one before it (`vsync.traces.ends`). So the
-declaration counts only for a log that lacks a part, or whose parts promise no end marks, as in early releases.
-A missing first part is known to be lost only if the header says that the node removes none.
+Every part declares itself `incomplete`, because rotation removes the oldest parts. But a log that has all its parts
+from the first on has no gap. And if a later part is missing, the end marker of the part before it shows that
+(`vsync.traces.ends`). So the declaration counts only for a log that lacks a part, or whose parts promise no end
+markers, as in early releases.
+
+A missing first part counts as lost only if the header says that the node never removes parts.
 """
 
 from collections.abc import Sequence
@@ -21,23 +24,38 @@ from vsync.errors import InputError
 from vsync.traces.format import Header, Installed, ServiceEvent, open_trace
 
 ROTATED: Final = "rotated"
-"""In the configuration of a part: the name of its `log`, and the number of the `part`."""
+"""A key in the header's configuration of a rotated file.
+
+Its value is a `Part`: the log's name and the file's number.
+"""
 RESTATED: Final = "restated"
-"""The field that marks a restated line."""
+"""The field that flags a line at the beginning of a rotated file as only a summary of the earlier files."""
 WITH_GAPS: Final = "logs with gaps"
-"""In the configuration of a trace that is joined from `incomplete` parts: the processes that lack more than an end."""
+"""A key in the configuration of a trace joined from rotated files.
+
+It lists the processes that lack more than an end.
+"""
 ENDING_EARLY: Final = "logs ending early"
-"""In the configuration of a joined trace: how many logs lack a part, or are declared incomplete and have no events."""
+"""A key in a joined trace's configuration.
+
+It counts the logs that lack a part, or are empty and declared incomplete.
+"""
 RESTATES: Final = "restates views"
-"""In the configuration of an imported trace: true if the system logs a view again while it is in that view."""
+"""A key in an imported trace's configuration.
+
+It is true if the system may log a view again while it is in that view.
+"""
 LATE_STARTS: Final = "late starts"
-"""In the configuration of a trace that is joined from parts: a `LateStart` for each log that lacks its first part."""
+"""A key in a joined trace's configuration. It lists a `LateStart` for each rotated log that lacks its first part."""
 REMOVES: Final = "removes old logs"
-"""In the configuration of a trace that is joined from parts: true if a node may have removed whole logs."""
+"""A key in a joined trace's configuration. It is true if a node's rotation may have removed whole logs."""
 
 
 class Part(msgspec.Struct, frozen=True):
-    """The name of a log, and the number of one of its parts. `keeps_all` says that the node removes no old parts."""
+    """Identifies one file of a rotated log, by the name of the `log` and the number of the `part`, from 1.
+
+    `keeps_all` is true if the node never removes old parts.
+    """
 
     log: str
     part: int
@@ -45,14 +63,20 @@ class Part(msgspec.Struct, frozen=True):
 
 
 class LateStart(msgspec.Struct, frozen=True):
-    """The first `file` that is left of a rotated log. `is_lost` says that its node did not remove the earlier ones."""
+    """A rotated log whose first part is missing. `file` is the earliest file that remains.
+
+    `is_lost` is true if the node never removes old parts, so that the earlier files must have been lost.
+    """
 
     file: str
     is_lost: bool
 
 
 def late_starts(header: Header, name: str) -> tuple[LateStart, ...]:
-    """Returns the logs of the trace `name` that lack their first part. Raises InputError if the header is malformed."""
+    """Returns a `LateStart` for each rotated log whose beginning is missing from the trace with this header.
+
+    `name` is the trace's file name. Raises InputError if the header is malformed.
+    """
     if LATE_STARTS in header.configuration:
         try:
             return msgspec.convert(header.configuration[LATE_STARTS], tuple[LateStart, ...])
@@ -65,30 +89,39 @@ def late_starts(header: Header, name: str) -> tuple[LateStart, ...]:
 
 
 def is_rotated(header: Header) -> bool:
-    """Says whether this is the header of a part."""
+    """Returns whether `header` belongs to one file (part) of a node's rotated trace."""
     return part_of(header) is not None
 
 
 def has_parts(header: Header) -> bool:
-    """Says whether an `incomplete` header is that of a part, or of a trace that is joined from parts."""
+    """Returns whether a header is declared `incomplete` because of rotation.
+
+    That is so for a rotated file, and for a trace that was joined from rotated files with gaps.
+    """
     return is_rotated(header) or WITH_GAPS in header.configuration
 
 
 def restates_views(header: Header) -> bool:
-    """Says whether a log that begins late may begin with a view that its process has installed some time before."""
+    """Returns whether this trace may log a view again, some time after the process really installed it.
+
+    A rotated file does so at its beginning. So if a log begins late, its first install need not be the start of that
+    view.
+    """
     return has_parts(header) or ENDING_EARLY in header.configuration or RESTATES in header.configuration
 
 
 def may_lack_logs(header: Header) -> bool:
-    """Says whether rotation may have removed a whole log, which a node wrote before it was restarted."""
+    """Returns whether rotation may have deleted a whole log of this trace, one that a node wrote before a restart."""
     part = part_of(header)
     return not part.keeps_all if part else REMOVES in header.configuration
 
 
 def as_declared(header: Header, *, is_joined: bool = False) -> Header:
-    """Returns a header without its `incomplete`, if it is that of a part whose losses show in another way.
+    """Returns `header`, but without the flag `incomplete` if a rotated file has that flag only as a precaution.
 
-    The end marks show what follows a part. What precedes it is nothing for the first, and known if it `is_joined`.
+    Every rotated file is declared incomplete. The flag is not needed if missing files would be detected anyway. A
+    missing later file is detected by the end marker. An earlier file cannot be missing if this is the first, and is
+    detected by the caller if `is_joined` is true.
     """
     part = part_of(header)
     if part and header.incomplete is True and header.marks_end and (part.part == 1 or is_joined):
@@ -97,7 +130,11 @@ def as_declared(header: Header, *, is_joined: bool = False) -> Header:
 
 
 def logs_with_gaps(header: Header) -> tuple[str, ...] | None:
-    """Returns the processes whose logs may lack more than their end, given an `incomplete` header; None for all."""
+    """Returns the processes whose logs may lack events at their beginning or in their middle, and not only at their
+    end.
+
+    `header` must be declared `incomplete`. None means that this may apply to all processes.
+    """
     if WITH_GAPS in header.configuration:
         try:
             return msgspec.convert(header.configuration[WITH_GAPS], tuple[str, ...])
@@ -107,7 +144,10 @@ def logs_with_gaps(header: Header) -> tuple[str, ...] | None:
 
 
 def in_order(files: Sequence[tuple[str, Path]]) -> list[tuple[str, Path]]:
-    """Returns the named files with the parts of each log in order. Files that are no parts keep their order."""
+    """Sorts (name, path) pairs so that the rotated files of each log come in the order of their part numbers.
+
+    Files that are not rotated keep their relative order.
+    """
 
     def number(file: tuple[str, Path]) -> int:
         if not file[1].is_file():  # a pipe can be read only once
@@ -123,7 +163,7 @@ def in_order(files: Sequence[tuple[str, Path]]) -> list[tuple[str, Path]]:
 
 
 class Continuity:
-    """Follows the parts of all logs, and says which of their events are new."""
+    """Tracks the rotated files (parts) of all logs while they are joined, to find missing parts and repeated events."""
 
     def __init__(self) -> None:
         self._parts: dict[tuple[str | None, str], int] = {}  # by run and log
@@ -134,14 +174,16 @@ class Continuity:
         self._lacking_parts: set[str] = set()
 
     def is_next(self, header: Header) -> bool:
-        """Says whether this is the header of the part that directly follows the last one of its log."""
+        """Returns whether `header` belongs to the part that directly follows the last part read of the same rotated
+        log.
+        """
         part = part_of(header)
         return part is not None and part.part == self._parts.get((header.run, part.log), 0) + 1
 
     def begin(self, header: Header, *, after_loss: bool) -> None:
-        """Takes the header of the next file; `after_loss` says that events of its log are missing before it.
+        """Processes the header of the next file. `after_loss` says that the end of the log's previous part is missing.
 
-        Raises InputError if it is a part that comes again, or too late.
+        Raises InputError if the file is a part of a rotated log that comes twice, or out of order.
         """
         self._continues = self._begins = False
         self._log = None
@@ -158,7 +200,11 @@ class Continuity:
                 self._lacking_parts.add(part.log)
 
     def is_new(self, event: ServiceEvent, *, restated: bool) -> bool:
-        """Takes the next event, and says whether the earlier parts lack it."""
+        """Processes the next event, and returns whether it belongs in the joined trace.
+
+        `restated` is true for a line with which a rotated file summarizes the earlier files. Such a line is dropped if
+        it adds nothing to the files that were already read.
+        """
         if self._log is not None:
             self._log_of[event.process] = self._log
         if restated and self._continues:
@@ -172,16 +218,16 @@ class Continuity:
 
     @property
     def logs_lacking_parts(self) -> int:
-        """How many logs lack a part before their last one."""
+        """The number of rotated logs that lack events before their last file, for example because a file is missing."""
         return len(self._lacking_parts)
 
     def with_gaps(self) -> list[str]:
-        """Returns the processes of the logs that lack a part before their last one."""
+        """Returns the processes of the rotated logs that lack events before their last file."""
         return [process for process, log in self._log_of.items() if log in self._lacking_parts]
 
 
 def part_of(header: Header) -> Part | None:
-    """Returns which part has this header, if it is that of a part."""
+    """Returns the log and the part number from the header of a rotated file, or None if the file is not rotated."""
     try:
         return msgspec.convert(header.configuration.get(ROTATED), Part)
     except msgspec.ValidationError:

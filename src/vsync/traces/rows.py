@@ -1,8 +1,8 @@
-"""Decodes lines of a trace into structs, which msgspec creates and Python reads faster than dicts.
+"""Decodes the lines of a trace into structs (*rows*), which msgspec creates and Python reads faster than dicts.
 
-Each kind of event has its own struct, with a field for each key that the file has so far used in such an event. That a
-row has lost nothing of its line is cheap to verify: encoded again, it has as many keys. The fields are in the order of
-the file, so usually the very same bytes come out.
+Each kind of event has its own struct class, with a field for each key that the file has so far used in such an event.
+It is cheap to verify that a row has lost no key of its line: the row is encoded again, and the keys are counted. The
+fields are in the order of the file, so the encoding usually reproduces the line byte for byte.
 """
 
 from __future__ import annotations
@@ -34,7 +34,10 @@ _ENCODER: Final = msgspec.json.Encoder()
 
 
 class RowDecoder:
-    """Decodes the rows of one file. `classes` has the current struct for each kind of event."""
+    """Decodes the lines of one file into structs (rows).
+
+    `classes` has the current struct class for each kind of event.
+    """
 
     def __init__(self) -> None:
         self.classes: dict[str, type[Row]] = {}
@@ -47,7 +50,11 @@ class RowDecoder:
             self._define(kind, [*keys])
 
     def of_lines(self, data: bytes) -> list[Row]:
-        """Returns the rows of these lines; none if a line is invalid, or has a new or duplicate key."""
+        """Decodes a block of lines directly into rows, which is the fast path.
+
+        Returns an empty list if a line is invalid, or has a new or duplicate key. The caller must then decode the lines
+        as dicts, and use `of_objects`.
+        """
         if self._misses > MISSES_MAX or self._decoder is None:
             return []
         try:
@@ -65,7 +72,7 @@ class RowDecoder:
         return rows if has_all else []
 
     def of_objects(self, objects: list[dict[str, Any]]) -> list[Row]:
-        """Returns the rows of lines that were decoded as dicts, and learns their keys."""
+        """Converts lines that were decoded as dicts into rows, and extends the struct classes by any new keys."""
         kinds = [*map(_kind_of, objects)]
         for kind, fields in zip(kinds, objects, strict=True):
             if kind and (kind, *fields) not in self._shapes:
@@ -104,13 +111,16 @@ class RowDecoder:
 
 
 def _kind_of(fields: dict[str, Any]) -> str:
-    """The name of the service event on a line; empty if there is none."""
+    """Returns the kind of service event in a line's JSON object, such as "deliver", or "" if it is no service event."""
     kind = fields.get("event")
     return kind if type(kind) is str and "action" not in fields and "move" not in fields else ""
 
 
 def _merged(known: list[str], keys: list[str]) -> list[str]:
-    """Returns the union of the keys in the order of `keys`; each of the others stays behind its predecessor."""
+    """Merges two lists of keys, keeping the order of `keys`.
+
+    A key that is only in `known` is inserted directly after its predecessor in `known`.
+    """
     if keys == sorted(keys):
         return sorted({*known, *keys})
     merged, place = [*keys], 0

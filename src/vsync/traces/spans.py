@@ -17,13 +17,15 @@ from vsync.traces.compact import Column, CompactTrace, Log
 from vsync.traces.format import NO_VIEW, Crashed, Installed, Left
 
 _Target = tuple[bool, tuple[str, ...]]
-"""Whether a route has a list of destinations, and its groups."""
+"""The destination of a message: whether it is an explicit list, and the groups that it includes."""
 _Sink = Callable[[int], object]
 
 
 class Span:
-    """The time that a process spends in one view of a group, or outside its views: from line `first` to the event
-    `end`.
+    """The part of one process's log that lies in one view of a group, or between its views.
+
+    It begins at the line `first`. `end` is the install, leave or crash that ends it, or None if the log ends first.
+    `delivered`, `sent` and `safe` have the numbers of its messages.
     """
 
     __slots__ = ("delivered", "end", "first", "log", "next", "queued", "safe", "sent", "view")
@@ -41,19 +43,22 @@ class Span:
 
     @property
     def last(self) -> float:
-        """The line at which it ends."""
+        """The line of the event that ends this span, or infinity if the log ends within the span."""
         return self.end.line if self.end else inf
 
     @property
     def first_gap(self) -> float | None:
-        """The line of the first gap within it, if it has one."""
+        """The first line within this span at which events are missing from the log, or None if the span has no gap."""
         gaps = self.log.gaps
         place = bisect_left(gaps, self.first)
         return gaps[place] if place < len(gaps) and gaps[place] < self.last else None
 
 
 def spans_of(compact: CompactTrace, route: Sequence[int]) -> dict[str, list[Span]]:
-    """Returns the spans of each group, process by process, given the route of each message."""
+    """Splits the log of each process at its view changes, and returns the resulting spans for each group.
+
+    `route` gives, for each message number, the index of its destination in `compact.routes`.
+    """
     routes = compact.routes
     named = [change.group for log in compact.logs.values() for change in log.changes if not isinstance(change, Crashed)]
     named += [event.group for event in compact.states]
@@ -74,7 +79,7 @@ def spans_of(compact: CompactTrace, route: Sequence[int]) -> dict[str, list[Span
 
 
 def by_view(spans: list[Span]) -> dict[int, list[Span]]:
-    """Returns the spans of a group by view number, in order; 0 stands for no view."""
+    """Groups the spans of one group by view number, in ascending order. The number 0 has the spans outside any view."""
     views: dict[int, list[Span]] = defaultdict(list)
     for span in spans:
         views[span.view.id].append(span)
@@ -86,7 +91,11 @@ def _no_messages() -> dict[str, array[int]]:
 
 
 class _Cursor:
-    """A position in a column. `sinks` say where the messages of each target go, until the process joins or leaves."""
+    """The position up to which one column of a log, such as its deliveries, has been distributed to spans.
+
+    `sinks` caches, for each destination, the function that appends a message to the right groups. The cache is valid
+    until the process joins or leaves a group.
+    """
 
     __slots__ = ("column", "done", "kind", "line", "sinks")
 
@@ -144,14 +153,18 @@ class _LogSplitter:
         return span
 
     def _assign(self, group: str) -> None:
-        """Assigns the pending messages of a group to its current span."""
+        """Moves the messages that were collected for `group` since its last view change into the group's current
+        span.
+        """
         for kind, batch in self.pending[group].items():
             if batch:
                 setattr(self.now.get(group) or self._begin(group, None), kind, batch[:])
                 del batch[:]
 
     def _distribute(self, cursor: _Cursor, line: float) -> None:
-        """Adds the messages before a line to the pending ones of their groups."""
+        """Advances `cursor` up to `line`, and adds each message that it passes to the pending messages of its
+        groups.
+        """
         begin, lines, target_of, sinks = cursor.done, cursor.column.lines, self.target_of, cursor.sinks
         cursor.done = end = bisect_left(lines, line, begin)
         cursor.line = lines[end] if end < len(lines) else inf

@@ -1,9 +1,13 @@
-"""Gives each view a number of its own, where the system does not.
+"""Gives each view a unique number, where the system does not.
 
-Both sides of a partition may use one number; then the members tell the views apart. Views without numbers are matched
-by their members. If the same members come together more than once, the n-th time at one process is the n-th at another,
-provided that both have seen equally many. Otherwise two installs are of one view if a message belongs to both; or if
-they follow on one view, and both processes see equally many from there on.
+Both sides of a partition may use the same number. Such views are distinguished by their members.
+
+Views without numbers are matched by their members. The difficulty is that the same members may come together more than
+once. If all these processes have installed that set of members equally often, the n-th install at one process matches
+the n-th at another. Otherwise two installs are of the same view in either of two cases:
+
+- The same message belongs to both.
+- Both directly follow the same view, and both processes install that set of members equally often from there on.
 
 Paper: Moser, Amir, Melliar-Smith, Agarwal, Extended Virtual Synchrony, 1994.
 """
@@ -29,7 +33,7 @@ from vsync.traces.writer import encoded, event_fields, header_fields
 
 
 class Renumbered(int):
-    """The number of a view for the checkers. In sentences it appears as the number that the log has."""
+    """A unique view number for the checkers, which prints as the original number from the log (`shown`)."""
 
     shown: int
 
@@ -38,10 +42,12 @@ class Renumbered(int):
 
 
 def number_views(compact: CompactTrace, *, partitionable: bool, queues: bool = True) -> bool:
-    """Renumbers the views of a trace as far as needed; returns whether some had no number.
+    """Gives the views of `compact` unique numbers, in place, and returns whether any view had no number at all.
 
-    `partitionable` says that two views may share a number. `queues` says that a multicast may wait for a later view,
-    and so identifies no view. Raises InputError if only some views of a group have a number.
+    `partitionable` says that two different views may have the same number. `queues` says that the system may defer a
+    multicast to a later view, so that multicasts cannot be used to match views.
+
+    Raises InputError if only some views of a group have a number.
     """
     groups: dict[str, list[Installed]] = defaultdict(list)
     for change in (change for log in compact.logs.values() for change in log.changes if isinstance(change, Installed)):
@@ -71,7 +77,10 @@ def number_views(compact: CompactTrace, *, partitionable: bool, queues: bool = T
 
 
 def with_view_numbers(events: Sequence[ServiceEvent]) -> list[ServiceEvent] | None:
-    """Returns the events with the numbers that their views would get in a file; None if each group has numbers."""
+    """Returns a copy of `events` in which unnumbered views have inferred numbers, as they would when read from a file.
+
+    Returns None if every group already has numbered views.
+    """
     installs = [event for event in events if isinstance(event, Installed)]
     if {each.group for each in installs} == {each.group for each in installs if each.view.id}:
         return None
@@ -99,10 +108,14 @@ def _set_numbers(compact: CompactTrace, numbers: dict[int, int]) -> None:
 
 
 def _disambiguated(installs: list[Installed]) -> dict[int, int]:
-    """Separates views that share a number, in an order that does not depend on how the logs are interleaved.
+    """Assigns distinct numbers to different views that share a number, and returns the new number for each install's
+    line.
 
-    `installs` lists one process after the other. If a process installs two such views in a row, the second gets the
-    lower number, so that LocalMonotonicity reports it.
+    The result is empty if no number is shared, and does not depend on how the logs are interleaved. `installs` must
+    list one process after the other.
+
+    If a process installs two views with the same number in a row, the second gets the lower number, so that
+    LocalMonotonicity reports it.
     """
     keys = {each.line: (each.view.id, tuple(sorted({*each.view.members}))) for each in installs}
     views = sorted({*keys.values()})
@@ -124,13 +137,20 @@ def _disambiguated(installs: list[Installed]) -> dict[int, int]:
 
 
 class _Matches:
-    """Sets of spans that are known to be in the same view. No process is in a view twice."""
+    """Partitions spans into sets that are known to belong to the same view.
+
+    A set has at most one span of each process.
+    """
 
     def __init__(self, spans: list[Span]) -> None:
         self.views = {span: {span.log: span} for span in spans}
 
     def unite(self, one: Span, other: Span) -> bool:
-        """Puts two spans into the same view; returns whether that is new."""
+        """Merges the sets of two spans, because they belong to the same view, and returns whether anything was merged.
+
+        Nothing is merged if some process has a span in both sets, which includes the case that the sets are already
+        one.
+        """
         small, large = sorted((self.views[one], self.views[other]), key=len)
         if is_new := large.keys().isdisjoint(small):
             large |= small
@@ -138,7 +158,10 @@ class _Matches:
         return is_new
 
     def by_messages(self, alike: Iterable[Span], *, sent_too: bool) -> None:
-        """Unites spans that share a message before any gap."""
+        """Merges those spans in `alike` that have delivered a common message, since they must belong to the same view.
+
+        With `sent_too`, multicasts count as well. Messages after a gap in a span do not count.
+        """
         first: dict[int, Span] = {}
         for span in alike:
             log, messages = span.log, {*span.delivered, *(span.sent if sent_too else ())}
@@ -148,7 +171,12 @@ class _Matches:
                 self.unite(span, other)
 
     def by_succession(self, to_come: dict[Span, tuple[frozenset[str], int]]) -> None:
-        """Unites the successors of a view in logs without further gaps, if equally many such views follow."""
+        """Merges spans that directly follow the same view, if they have the same members and the same number of
+        recurrences.
+
+        `to_come` gives, for each span, its view's members and how many later views of its process have those members
+        again. Logs with a later gap are skipped, because their counts may be wrong.
+        """
         waiting = [*{id(view): view for view in self.views.values()}.values()]
         for view in waiting:
             first: dict[tuple[frozenset[str], int], Span] = {}
@@ -163,9 +191,10 @@ def _next_gap(span: Span) -> float:
 
 
 def _maybe_missed(spans: list[Span]) -> set[frozenset[str]]:
-    """Returns the members of the views that a process may have installed before its log begins.
+    """Returns the member sets of the views that a process may have installed before its log begins.
 
-    That log has messages before its first view, and another one shows the process in an earlier view.
+    Suppose that p's log has messages before its first install, and that q's log shows p in earlier views. Then p's log
+    has probably missed those views.
     """
     firsts = {
         span.log.name: frozenset(span.next.view.members)

@@ -1,7 +1,6 @@
 """Converts the text logs of other systems to traces, for `vsync import` (docs/guides/other-systems.md).
 
-A log passes through three stages, and each resulting event names the file and line that it came from. Begin with
-`events_of` below, and follow it into `notes`.
+A log passes through three stages. Begin with `events_of` below, and follow it into `notes`.
 
 1. Files become lines. `rotation` puts rotated files (`a.log.2.gz`, `a.log.1`, `a.log`) back together, oldest first, and
    notices a missing one. `lines` reads a file in any supported encoding or compression.
@@ -11,14 +10,24 @@ A log passes through three stages, and each resulting event names the file and l
    and `spread` reads the output of Spread's `spuser`. For any other system, `patterns` applies the user's regular
    expressions, which `pattern_file` loads and validates.
 
-The last stage has helpers: `processes` decides which process printed a line, and `restarts` which start of a name the
-other logs mean, for which `spool` keeps the events. `members` parses the member list of a view, `line_order` refuses
-logs that are reversed or were given twice, `view_lines` notices repeated views, and `group_name` names the group.
+The last stage has helpers. `processes` decides which process printed a line. `restarts` decides which incarnation of a
+restarted process the other logs refer to, and `spool` buffers the events for its two passes. `members` parses the
+member list of a view, `line_order` refuses logs that are reversed or were given twice, `view_lines` notices repeated
+views, and `group_name` names the group.
+
+The package uses these terms:
+
+- The *origin* of a line or an event is its file and line number, as in `a.log:12`.
+- An *envelope* is what a log collector, such as Docker or syslog, puts around a line that a program has printed.
+- A *stream* is the output of one container or process. One log may interleave several streams.
+- A *gap* is a place at which lines are known to be missing. A log is *torn* if it ends in the middle of a line.
+- A *start* is one incarnation of a process that keeps its name when it restarts, such as `c (start 2)`.
+- The *journal* is that of systemd.
 
 A wrong guess here would make a correct system look faulty. Suppose that q delivers a and then b, in the order in which
 they were sent, and its log is exported with `journalctl --reverse`. Converted as it stands, the log says that q
 delivered b before a. So input that is recognizably out of order or ambiguous is refused, with an error that says what
-to do. Where lines are known to be missing, the trace gets a gap mark, which the checker takes into account.
+to do. Where lines are known to be missing, the trace records a gap, which the checker takes into account.
 
 The rotated traces of vsync's own nodes are joined elsewhere, in `vsync.traces.rotated`.
 """
@@ -39,13 +48,17 @@ SYSTEMS: Final = {
     "jgroups": Header(source="JGroups", profile="fifo"),
     "spread": Header(source="Spread", profile="same-view", without=spread.OF_MULTICASTS),
 }
-"""The header for each system."""
+"""The header of the imported trace, for each system that has a built-in importer."""
 
 
 def events_of(
     system: str, logs: Sequence[str], *, plain: bool = False, skipped: Skipped | None = None
 ) -> Iterator[Fields]:
-    """The events in the logs of one run. Raises InputError, with the file and line, for what cannot be read."""
+    """Converts the log files of one run of Corosync, JGroups or Spread into trace events, as JSON objects.
+
+    With `plain`, the lines are taken as they are, without stripping the prefixes of Docker or syslog. `skipped` counts
+    the lines of Spread that were left out. Raises InputError, with the file and line, for input that cannot be read.
+    """
     if system == "spread":
         return in_one_group(spread.events_of(logs, skipped or Skipped(), plain=plain))
     primitive = ABCAST if system == "corosync" else CBCAST
@@ -53,7 +66,10 @@ def events_of(
 
 
 def validated(events: Iterable[Fields]) -> Iterator[Fields]:
-    """Yields the events. Raises InputError, with its origin, for one that the trace format does not allow."""
+    """Yields the events unchanged, after checking each against the trace format.
+
+    Raises InputError for an invalid event. The message names the file and line of the original log.
+    """
     reader = TraceReader(io.BytesIO(encoded(header_fields(Header()))), "")
     crashes: dict[int, str] = {}
     for line, fields in enumerate(events, start=2):

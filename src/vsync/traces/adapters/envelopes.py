@@ -1,9 +1,9 @@
-"""Recovers what programs printed from the forms in which terminals, containers and journals keep it.
+"""Recovers the lines that programs printed from the formats in which terminals, containers and journals store them.
 
-An *envelope* is what a collector puts around a line: Docker's JSON object, the prefix of `docker compose logs`, a
-record of journald. It may say which *stream* the line belongs to, that is, which container or process printed it, and
-when. Colour codes are dropped. Where a collector says that it has dropped lines, the stream has a gap. Where it has
-hidden them, the log is refused.
+An *envelope* is what a log collector puts around a line: Docker's JSON object, the prefix of `docker compose logs`, a
+record of journald. It may give a time, and say which *stream* the line belongs to, that is, which container or process
+printed it. Colour codes are dropped. Where a collector says that it has dropped lines, the stream has a gap. If a
+collector has replaced a line's text with a placeholder such as "[2K blob data]", the log is refused.
 
 Every regular expression here takes linear time, since lines can be long.
 """
@@ -28,7 +28,7 @@ OVERLAP_LINES_MAX: Final = 1000
 _DISTINCT: Final = re.compile(r"\d\d:\d\d:\d\d|vsync:")
 _COLOURS: Final = re.compile(r"\x1b(?:\[[0-?]{0,64}[ -/]{0,4}[@-~]|\][^\x07\x1b]*(?:\x07|\x1b\\)|[()][0-B])|\x0f")
 _ESCAPED_COLOURS: Final = re.compile(r"#033\[[0-9;]{0,64}m")
-"""As rsyslog writes them."""
+"""Matches colour codes in the escaped form in which rsyslog writes them."""
 _LEVEL: Final = r"(?i:trace|debug|fine|info|notice|warn|warning|error|severe|fatal|critical)"
 _ISO_TIME: Final = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:[.,]\d{1,9})?(?:Z|[+-]\d\d:?\d\d)"
 _SYSLOG_TIME: Final = r"[^\W\d]{3,4}\.? [ \d]\d \d\d:\d\d:\d\d(?:\.\d{1,9})?"
@@ -42,45 +42,56 @@ _SYSLOG: Final = re.compile(
 )
 _CRI: Final = re.compile(rf"(?P<time>{_ISO_TIME}) (?P<channel>stdout|stderr) (?P<part>[FP])(?: |$)")
 _CONTAINER: Final = r"[A-Za-z][\w.@-]{0,254}|(?!\d\d?-\w{3}-\d\d )\d[\d_.-]{0,32}[A-Za-z][\w.@-]{0,220}[-_]\d{1,3}"
-"""A name that begins with a digit needs a letter and the number of its replica, or it could be a time or a date."""
+"""Matches the name of a container in the prefix of `docker compose logs`.
+
+A name that begins with a digit must contain a letter and end with a replica number, or it could be a time or a date.
+"""
 _PREFIXED: Final = re.compile(
     rf"(?!{_LEVEL} )(?P<compose>{_CONTAINER}) {{1,128}}\|(?: |$)|\[pod/(?P<pod>[\w./-]{{1,512}})\] "
 )
 _HEADING: Final = re.compile(r"==> (.{1,4096}) <==")
-"""How `tail` and `head` announce the next file."""
+"""Matches the heading with which `tail` and `head` announce the next file."""
 _SUPPRESSED: Final = re.compile(r"Suppressed \d+ messages from ")
 _RATE_LIMITED: Final = re.compile(r"im(?:uxsock|journal|udp|p?tcp|file)\b.{0,300} due to rate-limiting")
-"""As an input of rsyslog says that it drops lines. The journal still has those."""
+"""Matches rsyslog's notice that it is dropping lines because of rate limiting. The journal still has those lines."""
 _HIDDEN: Final = re.compile(r"\[[\d.]{1,12} ?[BKMG] blob data\]$")
 _REPEATED: Final = re.compile(r" ?message repeated (?P<times>\d{1,9}) times: \[ ?(?P<text>.*)\]")
 _LAST_REPEATED: Final = re.compile(
     rf"(?P<time>{_SYSLOG_TIME}|{_ISO_TIME}) (?P<host>\w[\w.-]{{0,254}}) (?:syslogd: )?"
     r"last message repeated (?P<times>\d{1,9}) times?"
 )
-"""As the classic syslogd says the same, without the text."""
+"""Matches the classic syslogd's notice "last message repeated N times", which does not include the message."""
 REPEATS_MAX: Final = 2
-"""A line that syslog says was repeated is restored at most this often, which is enough to show a duplicate."""
+"""The greatest number of copies that we restore of a line that syslog reports as repeated. That shows a duplicate."""
 
 
 class LogLine(NamedTuple):
-    """A line as a program printed it, without its line break; or, if `text` is None, a gap."""
+    """One line as a program printed it, without its line break.
+
+    If `text` is None, it stands for missing lines (a gap).
+    """
 
     origin: str
     text: str | None
     stream: str | None = ""
-    """The container or process, if the envelope names one. A gap in all streams has None."""
+    """The container or process that printed the line, or "" if unknown.
+
+    It is None for a gap that affects all streams.
+    """
     time: str = ""
     is_torn: bool = False
-    """Whether this gap is half a line at the end of the log, so that nothing before it is missing."""
+    """Whether this gap is only an incomplete line at the end of the log, so that nothing before it is missing."""
 
 
 def log_lines(
     files: Sequence[LogFile], *, plain: bool = False, matters: Callable[[LogLine], bool] = lambda _: True
 ) -> Iterator[LogLine]:
-    """Yields the lines in the files of one log. With `plain`, envelopes are not looked for.
+    """Yields the lines that programs printed into the rotated files of one log, oldest first.
 
-    A missing file and an unterminated last line count as gaps. Raises InputError for what cannot be read, and if two
-    files overlap in a line that `matters`.
+    What a collector such as Docker or syslog has put around each line is removed, unless `plain` is true. A missing
+    file and an unterminated last line are yielded as gaps.
+
+    Raises InputError if a file cannot be read, or if two files overlap in a line for which `matters` returns true.
     """
     reader, last = _Reader(), deque[LogLine](maxlen=OVERLAP_LINES_MAX)
     beginning: list[LogLine] = []
@@ -110,9 +121,13 @@ def _torn(origin: str, stream: str | None = None) -> LogLine:
 
 
 def _refuse_overlap(beginning: Sequence[LogLine], last: Sequence[LogLine], matters: Callable[[LogLine], bool]) -> None:
-    """Raises InputError if a file begins with lines that the previous one has, as when it was copied while growing.
+    """Raises InputError if a rotated file begins by repeating lines of the previous file.
 
-    One of those lines must have a time or a note, since a program may print any other twice, and one must matter.
+    That happens if a file was copied while it was growing. `beginning` has the first lines of the new file, and `last`
+    the earlier lines to compare them with.
+
+    The overlap is an error only if `matters` is true for a repeated line. In addition, a repeated line must have a time
+    or contain "vsync:", because a program may really print any other line twice.
     """
     pairs = max((_repeated(beginning, last[start:]) for start in range(len(last))), key=len, default=[])
     printed = [(line, other) for line, other in pairs if line.text]
@@ -127,12 +142,15 @@ def _refuse_overlap(beginning: Sequence[LogLine], last: Sequence[LogLine], matte
 
 
 def _repeated(lines: Sequence[LogLine], others: Sequence[LogLine]) -> list[tuple[LogLine, LogLine]]:
-    """Returns the pairs of lines with which both begin, and which differ only in their origins."""
+    """Returns the common prefix of two sequences of lines, as pairs. The origins of the lines are not compared."""
     return [*takewhile(lambda pair: pair[0][1:] == pair[1][1:], zip(lines, others, strict=False))]
 
 
 def _reports_loss(line: str, prefix: re.Match[str] | None) -> bool:
-    """Whether a line, which may have a `prefix` of syslog, is a collector's notice that it has dropped others."""
+    """Returns whether a line is a notice from journald or rsyslog that it has dropped other lines.
+
+    `prefix` is the match of the line's syslog prefix, if it has one.
+    """
     start = prefix.end() if prefix else 0
     return bool(_SUPPRESSED.match(line, start) or _RATE_LIMITED.match(line, start))
 
@@ -142,13 +160,13 @@ def _without_colours(text: str) -> str:
 
 
 def _printed(origin: str, text: str, stream: str, time: str) -> Iterator[LogLine]:
-    """Yields the lines of some text. A carriage return ends a line, too."""
+    """Splits a text into `LogLine`s, and removes its colour codes. A carriage return also ends a line."""
     for line in _without_colours(text).replace("\r\n", "\n").replace("\r", "\n").removesuffix("\n").split("\n"):
         yield LogLine(origin, line.strip("\0\ufeff"), stream, time)
 
 
 class _Lookahead(Iterator[tuple[str, bytes]]):
-    """The lines of a file, of which the `following` one is known in advance."""
+    """An iterator over the (origin, bytes) of a file's lines, whose attribute `following` previews the next line."""
 
     def __init__(self, lines: Iterator[tuple[str, bytes]]) -> None:
         self._lines = lines
@@ -163,7 +181,7 @@ class _Lookahead(Iterator[tuple[str, bytes]]):
 
 
 class _Reader:
-    """Reads the files of one log, and keeps what continues from line to line."""
+    """Reads the files of one log, and holds the state that spans several lines, such as the start of a split line."""
 
     def __init__(self) -> None:
         self.partial: dict[tuple[str, str], tuple[str, bytearray]] = {}
@@ -255,7 +273,11 @@ class _Reader:
     def _joined(
         self, origin: str, text: str, stream: str, channel: str, time: str, *, is_last: bool
     ) -> Iterator[LogLine]:
-        """Yields the lines that end with this part."""
+        """Reassembles a line that a container runtime or journald has split into pieces.
+
+        `text` is the next piece. It is buffered until `is_last` is true, and then the complete text is yielded as
+        lines.
+        """
         origin, begun = self.partial.pop((stream, channel), (origin, bytearray()))
         begun += text.encode(errors="backslashreplace")
         if len(begun) > LINE_BYTES_MAX:
@@ -267,7 +289,10 @@ class _Reader:
 
 
 def _json_envelope(origin: str, text: str) -> dict[str, Any] | None:
-    """Returns the object on a line of Docker's or journald's JSON, or None for another line."""
+    """Parses a line of Docker's or journald's JSON log format, and returns its object.
+
+    Returns None for any other line.
+    """
     body = text.removeprefix("\x1e").removeprefix("data: ")  # as in json-seq and json-sse
     body = _without_colours(body) if body.startswith(("{", "\x1b")) else ""
     if not body.startswith("{") or not any(key in body for key in ('"log"', '"MESSAGE"', '"__CURSOR"')):

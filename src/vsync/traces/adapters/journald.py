@@ -1,4 +1,4 @@
-"""The records of systemd's journal, as `journalctl -o export`, `verbose` and `json-pretty` print them on many lines."""
+"""Parses the multi-line output formats of systemd's journal: `journalctl -o export`, `verbose` and `json-pretty`."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from vsync.traces.limits import LINE_BYTES_MAX
 
 Lines = Iterator[tuple[str, bytes]]
 Records = Iterator[tuple[str, dict[str, Any] | None]]
-"""Records with their origins; None stands for one that is cut off."""
+"""An iterator of the journal's records, each with its file and line. None stands for a record that is cut off."""
 
 _VERBOSE: Final = re.compile(r"(?P<time>\S.{10,60}) \[s=[0-9a-f]{32};[\w=;]{1,300}\]\s*")
 _VERBOSE_FIELD: Final = re.compile(r"    (?P<key>\w{1,64})=")
@@ -26,7 +26,11 @@ _SIZE_BYTES: Final = 8
 
 
 def records(lines: Lines, first: str, second: bytes) -> Records | None:
-    """Returns the records in these lines, or None if their `first` and `second` do not begin one."""
+    """Returns an iterator over the journal records in `lines`, or None if the lines are in no multi-line journal
+    format.
+
+    The format is recognized from `first` and `second`, which are copies of the first two lines.
+    """
     if first.startswith("__CURSOR="):
         return _exported(lines)
     if first.rstrip() == "{" and _PRETTY_FIELD.match(second):
@@ -43,7 +47,7 @@ def stream_of(record: dict[str, Any]) -> str:
 
 
 def time_of(record: dict[str, Any]) -> str:
-    """Returns the time of a record, or ""."""
+    """Returns the timestamp of a journal record as text, or "" if it has none."""
     time = str(record.get("__REALTIME_TIMESTAMP") or "")
     with contextlib.suppress(ValueError, OverflowError):
         return (datetime.fromtimestamp(0, UTC) + timedelta(microseconds=int(time))).isoformat()
@@ -105,7 +109,7 @@ def _binary(origin: str, lines: Lines) -> str:
 
 
 def _pretty(lines: Lines) -> Records:
-    """Yields one object, and leaves the lines after it."""
+    """Yields one record in the format `json-pretty`, and leaves the lines after that record unread."""
     begin, data = "", bytearray()
     for origin, raw in lines:
         begin, is_last = begin or origin, bool(data) and not raw[:1].isspace()

@@ -1,7 +1,7 @@
 """Refuses logs whose lines are not in the order in which they were printed.
 
-The checker takes the order of a process's lines for that of its events. It would accuse a correct system if a log is
-reversed, if its rotated files are numbered the other way, or if a copy of it is read as well.
+The checker assumes that a process's lines are in the order of its events. It would report violations in a correct
+system if a log is reversed, if its rotated files are numbered the other way, or if a copy of the log is read as well.
 """
 
 import re
@@ -14,7 +14,10 @@ from vsync.errors import InputError
 from vsync.traces.adapters.lines import Fields
 
 FALLS_MIN: Final = 2
-"""A time that falls only once may have passed midnight, or its clock was set."""
+"""How often the timestamps must go backwards before a log counts as reversed.
+
+Once is not enough, because the time may have passed midnight, or the clock may have been set.
+"""
 _DIGITS_TO_ZERO: Final = str.maketrans("123456789", "0" * 9)
 _DATED: Final = re.compile(r"\[?\d{4}[-/]\d\d[-/]\d\d")
 _JOIN: Final = "join the files from old to new, as with cat"
@@ -22,7 +25,7 @@ _JOIN: Final = "join the files from old to new, as with cat"
 
 @attrs.define
 class _Lines:
-    """What is known of the lines of one process."""
+    """What `LineOrder` has seen of one process's lines: their log, the first line's origin, and their timestamps."""
 
     log: str
     origin: str
@@ -34,13 +37,16 @@ class _Lines:
 
 
 class LineOrder:
-    """Follows the files and times of each process's events."""
+    """Tracks the files and timestamps of each process's events, to detect logs that are reversed or given twice."""
 
     def __init__(self) -> None:
         self._lines: dict[str, _Lines] = {}
 
     def add(self, event: Fields, log: str) -> None:
-        """Notes an event of this log. Raises InputError if its process also has events in another."""
+        """Records an event that comes from the log `log`.
+
+        Raises InputError if its process also has events in another log.
+        """
         process, origin = event["process"], event["origin"]
         if (lines := self._lines.get(process)) is None:
             lines = self._lines[process] = _Lines(log, origin)
@@ -56,7 +62,9 @@ class LineOrder:
             lines.spans[file] = lines.spans.get(file, (time,))[0], time
 
     def refuse_reversed(self) -> None:
-        """Raises InputError if the times of a process show that its lines or its files go from new to old."""
+        """Raises InputError if a process's timestamps show that its lines, or its files, are ordered from new to
+        old.
+        """
         for process, lines in self._lines.items():
             for (older, (begin, _)), (newer, (_, end)) in pairwise(lines.spans.items()):
                 if _DATED.match(end) and _is_before(end, begin):
@@ -69,5 +77,8 @@ class LineOrder:
 
 
 def _is_before(time: str, other: str) -> bool:
-    """Times are compared only if they differ in nothing but their digits."""
+    """Returns whether the timestamp `time` is earlier than `other`, comparing them as texts.
+
+    The result is False if the two have different formats, that is, if they differ in anything but digits.
+    """
     return time < other and time.translate(_DIGITS_TO_ZERO) == other.translate(_DIGITS_TO_ZERO)

@@ -14,25 +14,30 @@ from vsync.traces.files import limited_lines
 from vsync.traces.format import STANDARD_STREAM
 
 OWN_LOGS: Final = "For the log that a server writes by itself, write a pattern file (docs/guides/other-systems.md)"
-"""What an importer adds if it finds nothing of its client in a log."""
+"""The advice that a built-in importer adds to its error if a log has no output of the client program that it
+expects.
+"""
 
 Fields = dict[str, Any]
 
 
 @attrs.define
 class Skipped:
-    """How many lines may be events but were left out, and the origin of the first."""
+    """Counts the lines that an import has left out although they may be events. `first` is the first one's origin."""
 
     count: int = 0
     first: str = ""
 
     def add(self, origin: str) -> None:
-        """Counts a line."""
+        """Counts one skipped line. `origin` is its file and line number."""
         self.count, self.first = self.count + 1, self.first or origin
 
 
 def raw_lines_of(log: str) -> Iterator[tuple[str, bytes]]:
-    """Yields the origin and the bytes of each line, including its line break if it has one; "-" is standard input."""
+    """Yields each line of a log file as (origin, bytes), where the origin is a text such as "a.log:12".
+
+    The bytes include the line break, if there is one. The file name "-" means standard input.
+    """
     name = "standard input" if log == STANDARD_STREAM else log
     try:
         with contextlib.nullcontext(sys.stdin.buffer) if log == STANDARD_STREAM else open(log, "rb") as file:
@@ -44,5 +49,5 @@ def raw_lines_of(log: str) -> Iterator[tuple[str, bytes]]:
 
 
 def lines_of(log: str) -> Iterator[tuple[str, str]]:
-    """Yields the same as text."""
+    """Yields each line of a log file as (origin, text), where the origin is the file and line number."""
     return ((origin, utf8_text(raw)) for origin, raw in raw_lines_of(log))

@@ -5,11 +5,14 @@ from typing import Final
 
 _BRACKETS: Final = {"[": "]", "{": "}", "(": ")"}
 _MANGLED: Final = re.compile(r'["\x00-\x1f\x7f\ufffd]|\\(?!x[89a-f][0-9a-f])|…|\.\.\.$|^[\'{]')
-"""What quoting, escaping or shortening leaves in a name. Bytes that are not UTF-8 appear as escapes, and may stay."""
+"""Matches what quoting, escaping or shortening leaves in a name, such as a quotation mark or an ellipsis.
+
+The escapes for bytes that are not UTF-8 do not match, because they may be part of a name.
+"""
 
 
 def names_in(text: str) -> list[str] | None:
-    """Returns the names in a list, or None if it is not clear what they are."""
+    """Parses a printed list of names, such as `[a, b]`. Returns None if the text is not clearly such a list."""
     text = text.strip()
     if text and _BRACKETS.get(text[0]) == text[-1] and _is_balanced(text[1:-1]):
         text = text[1:-1]

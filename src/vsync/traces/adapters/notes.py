@@ -1,4 +1,4 @@
-"""The notes that a client of Corosync or JGroups prints, among any other lines.
+"""Reads the *notes* that the sample clients of Corosync and JGroups print, among any other lines. They look like this:
 
 TIME vsync: me NAME
 TIME vsync: view [NUMBER] MEMBER...
@@ -30,16 +30,20 @@ TIME_KEYS: Final = ("time", "timestamp", "@timestamp", "ts")
 _SIGN: Final = re.compile(r"vsync:(?:\s+|(?=(?:me|view|send|deliver)\s|gap\b))")
 _LOGFMT: Final = re.compile(r'\b(?:msg|message)=("(?:[^"\\]|\\.)*+")')
 _BEFORE_JSON: Final = re.compile(r"(?:\d[\d:.TZ+-]{18,40} )?(?=\{)")
-"""Nothing, or the time that `docker logs --timestamps` adds."""
+"""Matches what may precede the JSON object on a line: nothing, or the time that `docker logs --timestamps` adds."""
 _JGROUPS_VIEW: Final = re.compile(
     r"(?:MergeView::)?\[[^\s|]+\|(?P<number>\d+)\] \(\d+\) (?P<members>\[.*?\])(?:, \d+ subgroups: .*)?"
 )
-"""A view as JGroups prints it. That after a merge also lists the views that it replaces."""
+"""Matches a view as JGroups prints it. A view after a merge also lists the views that it replaces."""
 _NUMBER: Final = re.compile(r"[0-9]{1,30}")
 
 
 def events_of(logs: Sequence[str], *, numbered: bool, primitive: str, plain: bool = False) -> Iterator[Fields]:
-    """Returns the events in these logs. Views may be `numbered`, from 0. With `plain`, lines have no envelopes."""
+    """Converts the `vsync:` lines in the given log files into trace events.
+
+    `numbered` says that the views in the logs have numbers, which count from 0. `primitive` applies to each multicast
+    that names none. With `plain`, the prefixes of Docker or syslog are not stripped.
+    """
     processes = Processes()
     return with_restarts(_events_in(logs, processes, numbered, primitive, plain), processes)
 
@@ -72,7 +76,7 @@ def _events_in(
 
 
 def _note_in(text: str) -> tuple[str, str] | None:
-    """Returns the time and the note in a line, if it has one."""
+    """Returns the timestamp of a line and the text after its "vsync:", or None if the line has no such note."""
     time = ""
     with contextlib.suppress(ValueError, RecursionError):
         if prefix := _BEFORE_JSON.match(text):

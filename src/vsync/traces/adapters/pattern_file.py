@@ -57,10 +57,14 @@ _TYPES: Final = {str: "a string", int: "an integer", bool: "true or false", list
 
 @attrs.frozen(kw_only=True, eq=False)
 class Rule:
-    """A line in which `pattern` is found is an `event`. Each of its `fields` is a text with placeholders."""
+    """One rule of a pattern file: a line that matches `pattern` becomes an event of the kind `event`.
+
+    `fields` gives a template for each field of that event, with placeholders such as `{sender}` for the pattern's
+    groups.
+    """
 
     name: str
-    """What messages call the rule."""
+    """The name of the rule in error messages, such as "rule 2 (deliver)"."""
     event: str
     pattern: re.Pattern[str]
     fields: Mapping[str, str]
@@ -75,9 +79,9 @@ class Patterns:
     rules: tuple[Rule, ...]
     first_view: int
     must_match: re.Pattern[str] | None
-    """A line in which this is found must match a rule."""
+    """If a line matches this expression but no rule, the import fails, so that no event is silently missed."""
     process_name: re.Pattern[str] | None
-    """Its group finds the name of a process in that of its stream, or in the path of its file."""
+    """An expression whose one group extracts the name of a process from the name of its stream, or its file's path."""
     skip_repeated_views: bool = False
 
 
@@ -114,8 +118,9 @@ def parse_patterns(text: str, path: str) -> Patterns:
     process_name = _compiled(table["process_name"], f"{path}: process_name") if "process_name" in table else None
     if process_name and process_name.groups != 1:
         raise InputError(f"{path}: process_name must have one group, around the name, as in '(.+)-1'")
-    # A `records` without multicasts tells the checker that no gap hides one. It lists only the marks of gaps,
-    # because a mistyped rule for deliveries must not pass for a run in which nothing was delivered.
+    # If the header has `records` and that list lacks "multicast", the checker knows that no gap hides a multicast. We
+    # list only "mark", and not "deliver", so that a mistyped rule for deliveries cannot look like a run without
+    # deliveries.
     kinds = {rule.event for rule in rules}
     omits_multicasts = "deliver" in kinds and "multicast" not in kinds
     return Patterns(

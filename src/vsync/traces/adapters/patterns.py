@@ -1,7 +1,10 @@
 """Maps the lines of any system's logs to events by the rules of a pattern file.
 
-A wrong rule would make a correct system look faulty. So what is a sure sign of one is refused: a view without the
-process whose name was only inferred, or deliveries none of which bears the name of a multicast, or of a sender.
+A wrong rule would make a correct system look faulty. So the import fails on any of these sure signs of a wrong rule:
+
+- A process logs a view that does not list it, and the process's name was only inferred from its file or stream.
+- No delivered message has the name of a multicast message.
+- No sender of a delivered message has the name of a process.
 """
 
 from __future__ import annotations
@@ -40,7 +43,7 @@ class PatternImport:
 
     Attributes:
         matches: How many lines each rule has matched.
-        skipped: The lines that no rule has matched, apart from blank ones and those that `must_match` rules out.
+        skipped: The non-blank lines that no rule has matched. They are not counted if the file has `must_match`.
     """
 
     def __init__(self, patterns: Patterns) -> None:
@@ -54,9 +57,9 @@ class PatternImport:
         self._names: dict[str, dict[str, None]] = {"multicast": {}, "deliver": {}}
         self._senders: dict[str, None] = {}
         self._known: set[str] = set()
-        """The processes that are members, or have events other than those in `_guessed`."""
+        """The names that certainly denote processes: members of views, and those with events outside `_guessed`."""
         self._guessed: dict[str, str] = {}
-        """The origin of a gap or crash, for each process that such a line names only by its file or stream."""
+        """For each process whose name a gap or a crash only took from its file or stream: the origin of that line."""
         self._extracted: dict[str, str] = {}
         """What `process_name` has found in the name of each stream or file."""
         self._order = LineOrder()
@@ -84,7 +87,9 @@ class PatternImport:
         lines, log = log_lines(files, plain=plain, matters=self._matters), unrotated(files[-1].path)
         name = log if self.patterns.process_name else Path(log).stem
         gap: LogLine | None = None
-        is_of_supervisor = True  # then it goes on after a crash, and its gaps may hide further ones
+        # Until a process's own event appears, this may be a supervisor's log. Such a log goes on after a crash, so its
+        # gaps also affect crashed processes.
+        is_of_supervisor = True
         while batch := [*_batch(lines)]:
             for line, found in zip(batch, self._search(batch), strict=True):
                 known = len(self._in_log)
@@ -95,7 +100,7 @@ class PatternImport:
                     self._processes.note_gap(line)
                     yield from (gap_of(each, line) for each, runs in self._in_log.items() if runs or is_of_supervisor)
                 elif found and (event := self._event(line, *found, name)):
-                    if gap and len(self._in_log) > known:  # a process whose start and first events may be in it
+                    if gap and len(self._in_log) > known:  # a new process, whose first events may lie in the gap
                         yield gap_of(event["process"], gap)
                     if event["event"] not in ("crash", "mark"):  # a supervisor may log these
                         is_of_supervisor = False
@@ -118,7 +123,9 @@ class PatternImport:
             )
 
     def notes(self) -> Iterator[str]:
-        """Yields sentences about the rules that were not used, and about what the check will make of these logs."""
+        """Yields warnings for the user after an import, such as that a rule matched no line, or that no messages were
+        found.
+        """
         if unused := [rule.name for rule in self.patterns.rules if not self.matches[rule]]:
             yield f"No line matches {', '.join(unused)}."
         if stray := next((process for process in self._guessed if process not in self._known), None):
@@ -135,7 +142,10 @@ class PatternImport:
         return found is not None and found[0].event != "ignore"
 
     def _search(self, batch: Sequence[LogLine]) -> list[tuple[Rule, re.Match[str]] | None]:
-        """Returns the first rule that matches each line, within the time limit."""
+        """Returns, for each line of `batch`, the first matching rule with its match, or None.
+
+        Raises InputError if the patterns take too long, or if a line matches `must_match` but no rule.
+        """
         found: list[tuple[Rule, re.Match[str]] | None] = []
         must_match, line, trying = self.patterns.must_match, batch[0], ""
         try:
@@ -214,7 +224,9 @@ class PatternImport:
         return process
 
     def _process_in(self, name: str, line: LogLine) -> str:
-        """Returns the process that the name of a stream or file stands for."""
+        """Returns the name of the process whose stream or file is called `name`, by applying the setting
+        `process_name`.
+        """
         if (pattern := self.patterns.process_name) is None:
             return name
         if name not in self._extracted:
@@ -290,7 +302,10 @@ def _batch(lines: Iterator[LogLine]) -> Iterator[LogLine]:
 
 
 def _filled(text: str, groups: dict[str, str]) -> str:
-    """Returns a field with its placeholders replaced; "" if one of their groups has captured nothing."""
+    """Fills the placeholders in a field's template from the captured `groups`.
+
+    Returns "" if a needed group is missing.
+    """
     try:
         return PLACEHOLDER.sub(lambda name: groups[name[1]], text).strip()
     except KeyError:

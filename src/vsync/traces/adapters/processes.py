@@ -1,11 +1,14 @@
 """Decides which process printed a line, where the line itself does not say.
 
-A process announces itself when it starts. The later lines of its stream are its own, until another process announces
-itself there: after a restart, or because logs were concatenated. If the lines of several processes were interleaved in
-one stream instead, they cannot be told apart. That shows when the last process seems to do the same thing twice, and
-such a log is refused. So is one whose next view after a gap shows that the announcement of a restart may be lost.
+A process announces its name when it starts. The later lines of its stream (the output of one container or process)
+belong to that process, until another process announces itself there. That happens after a restart, or if logs were
+concatenated.
 
-A name that is announced again in its log is that of a new process, such as `c (start 2)`. See `restarts`.
+Two kinds of log are refused. If the lines of several processes are interleaved in one stream, they cannot be told
+apart; the symptom is that the last process seems to do the same thing twice. And if a process is no longer a member
+after a gap, the announcement of a restart may have been lost in that gap.
+
+A name that is announced a second time in its log denotes a new process, such as `c (start 2)`. See `restarts`.
 """
 
 from collections.abc import Iterable, Iterator
@@ -17,40 +20,50 @@ from vsync.traces.adapters.lines import Fields
 from vsync.traces.format import ANYWHERE, GAP
 
 TORN: Final = "torn"
-"""The label of a mark that says that the log of a process stops within a line. A trace has that in its header."""
+"""The label of a temporary mark, which says that a process's log ends in the middle of a line.
+
+The finished trace records that fact in its header instead.
+"""
 OWN_NAME: Final = "give each start its own name"
 _START: Final = " (start "
 
 
 class Processes:
-    """The processes of one run, and the one that is running in each stream of the current log."""
+    """Tracks the processes of one run during an import.
+
+    `running` gives the current process of each stream in this log.
+    """
 
     def __init__(self) -> None:
         self.running: dict[str | None, str] = {}
         self._starts: dict[str, dict[str, str]] = {}
-        """By name: the process and the origin of each start."""
+        """By announced name: its incarnations, each with the origin of its announcement."""
         self._latest: dict[str, tuple[str, str]] = {}
-        """By name: its latest process in the current log, and the origin of that one's first line."""
+        """By name: its latest incarnation in the current log, and the origin of that incarnation's first line."""
         self._log = 0
         self._log_of: dict[str, int] = {}
-        """By name: the number of the log that has its starts."""
+        """By name: the number of the log in which that name is announced."""
         self._mentions: dict[str, dict[int, str]] = {}
-        """By name and number of a log: the origin of the first line there that is about it."""
+        """By name and number of a log: the origin of the first line in that log that mentions the name."""
         self._shared: dict[str | None, tuple[str, str, dict[object, object]]] = {}
-        """For a stream in which a process follows another in one file: that file, the other, and the events since."""
+        """For each stream in which B follows another process A in one file: the file, A, and the events of B."""
         self._unconfirmed: dict[str, str] = {}
-        """The origin of a gap, for each process that no view has listed since."""
+        """For each process that has installed no view with itself since a gap: the origin of that gap."""
         self._left_after_gap: set[tuple[str, str | None]] = set()  # process and group
 
     def next_log(self) -> None:
-        """Forgets the streams."""
+        """Prepares for the next log, by forgetting which process is running in each stream of the previous log."""
         self.running.clear()
         self._shared.clear()
         self._latest.clear()
         self._log += 1
 
     def start(self, name: str, line: LogLine) -> str:
-        """Notes that a process announces itself, and returns it. Raises InputError if another log has its name."""
+        """Records that a process announces itself as `name` on `line`, and returns its unique name in the trace.
+
+        A repeated name gets a suffix, as in `c (start 2)`. Raises InputError if another log has announced the same
+        name.
+        """
         if self._log_of.setdefault(name, self._log) != self._log:
             raise InputError(
                 f"{line.origin}: the name {name} was already used at {self._starts[name][name]}, in another log: "
@@ -73,16 +86,21 @@ class Processes:
         return process
 
     def called(self, name: str, line: LogLine, *, has_run: bool) -> str:
-        """Returns the process that a line means by a name. `has_run` is whether the line shows that it has started."""
+        """Returns the unique name of the process that `line` calls `name`: its latest incarnation in the current log.
+
+        `has_run` says whether the line proves that the process has started.
+        """
         self._mentions.setdefault(name, {}).setdefault(self._log, line.origin)
         if has_run:
             self._latest.setdefault(name, (name, line.origin))
         return self._latest[name][0] if name in self._latest else name
 
     def restarted(self) -> dict[str, dict[str, str]]:
-        """Returns the process and the origin of each start, for the names that have several.
+        """Returns, for each name that was announced more than once, its incarnations and the origins of their
+        announcements.
 
-        Raises InputError if another log speaks of one of these, since nothing shows which start it means.
+        Raises InputError if a second log has lines about such a name, because nothing shows which incarnation they
+        refer to.
         """
         restarted = {name: starts for name, starts in self._starts.items() if len(starts) > 1}
         for name in restarted:
@@ -94,7 +112,9 @@ class Processes:
         return restarted
 
     def refuse_misattributed(self, event: Fields, line: LogLine) -> None:
-        """Raises InputError if this event looks like that of another process than the running one."""
+        """Raises InputError if `event` seems to come from another process than the one running in the stream of
+        `line`.
+        """
         self._refuse_interleaved(event, line)
         self._refuse_lost_restart(event, line)
 
@@ -115,7 +135,10 @@ class Processes:
             )
 
     def _refuse_interleaved(self, event: Fields, line: LogLine) -> None:
-        """Raises InputError if this event of the running process looks like that of an earlier one in its stream."""
+        """Raises InputError if the lines of two processes seem to be interleaved in one stream.
+
+        The symptom is that the running process repeats an event, in a file to which another process has also written.
+        """
         if line.stream not in self._shared or event["event"] not in ("install", "multicast", "deliver"):
             return
         file, other, seen = self._shared[line.stream]
@@ -129,24 +152,30 @@ class Processes:
         seen[key] = what
 
     def note_gap(self, line: LogLine) -> list[str]:
-        """Notes that lines are missing, and returns the running processes that this concerns."""
+        """Records that lines are missing at `line`, and returns the running processes that may have lost events
+        there.
+        """
         names = [name for stream, name in self.running.items() if line.stream in (None, stream)]
         self._unconfirmed |= dict.fromkeys(names, line.origin)
         return names
 
 
 def logged_name(process: str) -> str:
-    """Returns the name by which the logs call a process."""
+    """Returns the name of a process as the logs spell it, without a suffix such as " (start 2)"."""
     return process.partition(_START)[0]
 
 
 def gap_of(process: str, line: LogLine) -> Fields:
-    """Returns the mark that events of a process are missing at this line."""
+    """Returns the trace event that says that events of `process` are missing at `line`."""
     return {"event": "mark", "label": TORN if line.is_torn else GAP, "process": process, "origin": line.origin}
 
 
 def with_gaps_placed(events: Iterable[Fields]) -> Iterator[Fields]:
-    """Yields the events of one log. A gap of a process that does not write this log may be anywhere in its own."""
+    """Yields the events of one log, and flags the gaps whose position in their process's own log is unknown.
+
+    A log, such as a supervisor's, may report a gap for a process that writes its events elsewhere. Such gaps are
+    yielded last, with the field `ANYWHERE`.
+    """
     writers: set[str] = set()
     waiting: dict[str, list[Fields]] = {}  # the gaps of each process that has written nothing here so far
     for event in events:

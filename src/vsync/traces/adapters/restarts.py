@@ -1,14 +1,15 @@
-"""Tells the starts of a member apart that keeps its name when it restarts, as most servers do.
+"""Distinguishes the incarnations (*starts*) of a member that keeps its name when it restarts, as most servers do.
 
-To the checker, a process that starts again is a new one. Suppose that c is killed in view 1, and that view 3 admits it
+To the checker, a process that restarts is a new process. Suppose that c is killed in view 1, and that view 3 admits it
 again. Its own log shows where it restarts, so `processes` calls it `c (start 2)` from there on. But the other logs say
-only `c`, and this module decides which start they mean:
+only `c`, and this module decides which incarnation they mean:
 
-- A view lists the last start whose own first view has no higher number. So view 1 lists `c`, and view 3 `c (start 2)`.
-- A sender is the start that multicast the message, or else the one in the receiver's view. Likewise, a destination is
-  the start that delivered it, or else the one in the sender's view.
+- A view lists the last incarnation whose own first view has no higher number. So view 1 lists `c`, and view 3 lists `c
+  (start 2)`.
+- A sender is the incarnation that multicast the message, or else the one in the receiver's view. Likewise, a
+  destination is the incarnation that delivered the message, or else the one in the sender's view.
 
-That needs views whose numbers keep rising across a restart, and messages whose names do not repeat. Other logs are
+This works only if view numbers keep rising across a restart, and if the names of messages do not repeat. Other logs are
 refused.
 """
 
@@ -26,7 +27,11 @@ _OWN_MESSAGES: Final = f"give the messages of each start names of their own, or 
 
 
 def with_restarts(events: Iterable[Fields], processes: Processes) -> Iterator[Fields]:
-    """Yields the events of all logs, with the start that each name stands for. `processes` follows those logs."""
+    """Yields the events, with each name of a restarted process replaced by the right incarnation, such as `c (start
+    2)`.
+
+    `processes` must be the object that recorded the restarts while `events` were being read.
+    """
     with spooled(events) as again:
         if restarted := processes.restarted():
             yield from map(_Restarts(restarted, again()).resolved, again())
@@ -35,25 +40,25 @@ def with_restarts(events: Iterable[Fields], processes: Processes) -> Iterator[Fi
 
 
 class _Restarts:
-    """What the logs show of each start of the names that have restarted.
+    """Works out which incarnation an event means when it names a process that has restarted.
 
     Args:
-        restarted: For each such name, the process and the origin of each start, in their order.
+        restarted: For each name of a restarted process, its incarnations in order, with the line that announces each.
         events: The events of all logs.
     """
 
     def __init__(self, restarted: Mapping[str, Mapping[str, str]], events: Iterable[Fields]) -> None:
         self._restarted = restarted
         self._senders: dict[tuple[str, str], tuple[str, str]] = {}
-        """By name and message: the start that has multicast it, and the origin of the line that shows this."""
+        """By name and message: the incarnation that multicast the message, and the origin of the line showing that."""
         self._logged: set[tuple[str, str]] = set()
-        """The keys of `_senders` that a multicast shows, and not only the view of a receiver."""
+        """The keys of `_senders` that come from a multicast event, and are not inferred from a receiver's view."""
         self._receivers: dict[tuple[str, str], str] = {}
-        """By name and message: the first start that has delivered it."""
+        """By name and message: the first incarnation that has delivered the message."""
         self._firsts: dict[tuple[str, str | None], list[tuple[int, str]]] = defaultdict(list)
-        """By name and group: the number of the first view of each start, with that start."""
+        """By name and group: the number of each incarnation's first view, with that incarnation."""
         self._views: dict[str, dict[str | None, int]] = defaultdict(dict)
-        """By process and group: the view in which `resolved` has left it. The latest one comes last."""
+        """By process and group: the last view that `resolved` has seen. The latest group comes last."""
         numbers: dict[str, dict[str | None, list[int]]] = defaultdict(lambda: defaultdict(list))
         for event in events:
             process, name = event["process"], logged_name(event["process"])
@@ -75,7 +80,10 @@ class _Restarts:
             self._note_first_views(name, numbers)
 
     def resolved(self, event: Fields) -> Fields:
-        """Returns an event with starts in place of the names in it. The events must come in their order."""
+        """Replaces the names of restarted processes in `event` with their incarnations, and returns the modified event.
+
+        The events must be passed in their original order.
+        """
         if event["event"] == "install":
             group, number = event.get("group"), event["view"]["id"]
             views = self._views[event["process"]]
@@ -95,7 +103,11 @@ class _Restarts:
         return event
 
     def _note_first_views(self, name: str, numbers: Mapping[str, Mapping[str | None, list[int]]]) -> None:
-        """Raises InputError unless each further start has views, all of them above those of the starts before."""
+        """Records the number of the first view of each incarnation of the process `name`.
+
+        Raises InputError if a later incarnation has no view, or if its first view's number is not above the views of
+        the earlier incarnations.
+        """
         highest: dict[str | None, int] = {}
         for process in self._restarted[name]:
             views = numbers.get(process, {})
@@ -108,7 +120,11 @@ class _Restarts:
                 self._firsts[name, group].append((own[0], process))
 
     def _note_sender(self, process: str, event: Fields) -> None:
-        """Raises InputError if another start has sent a message of that name. It would seem to be delivered twice."""
+        """Records that the incarnation `process` has sent the message of `event`.
+
+        Raises InputError if another incarnation has sent a message with the same name, because that message would seem
+        to be delivered twice.
+        """
         name, message = logged_name(process), event["message"]
         earlier, origin = self._senders.setdefault((name, message), (process, event["origin"]))
         if earlier != process:
@@ -123,7 +139,7 @@ class _Restarts:
         return self._receivers.get((name, multicast["message"])) or self._known_to(multicast, name)
 
     def _known_to(self, event: Fields, name: str) -> str:
-        """Returns the start of a name in the view in which this event happens."""
+        """Returns the incarnation of the process `name` that belongs to the view in which `event` happens."""
         views = self._views[event["process"]]
         for group in (event.get("group"), *reversed(views)):
             if group in views and (name, group) in self._firsts:

@@ -18,23 +18,29 @@ _NUMBERED: Final = re.compile(r"(?P<stem>.+\.[A-Za-z]+)\.(?P<number>\d{1,6})")
 
 
 class LogFile(NamedTuple):
-    """A file of a log; `after_gap` says that the numbers show a file to be missing before it."""
+    """One file of a rotated log. `after_gap` is true if the files' numbers show that the previous file is missing."""
 
     path: str
     after_gap: bool = False
 
 
 class _Place(NamedTuple):
-    """The position of a file in its log; these sort from old to new."""
+    """The sort key of a rotated file, derived from its name. Older files sort first."""
 
     is_undated: bool
     date: tuple[int, ...]
     age: int
-    """Minus the number; 1 for the current file."""
+    """The negated number of the file, such as -2 for `a.log.2`.
+
+    It is 1 for the current file, and 0 for a dated file.
+    """
 
 
 def series_of(paths: Sequence[str]) -> list[list[LogFile]]:
-    """Returns the files of each log, oldest first. Raises InputError if two files hold the same part of a log."""
+    """Groups rotated files by the log that they belong to, and sorts each group from old to new.
+
+    Raises InputError if two files are the same part of a log, such as `a.log.1` and `a.log.1.gz`.
+    """
     logs: dict[str, list[tuple[_Place, str]]] = {}
     for path in dict.fromkeys(paths):
         name, place = _parsed(path)

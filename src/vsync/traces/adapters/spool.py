@@ -1,4 +1,4 @@
-"""Keeps the events of an import on disk, since what the last line of a log says can change how the first is written."""
+"""Buffers the events of an import on disk, because the last line of a log can change how the first is converted."""
 
 import contextlib
 import io
@@ -11,7 +11,11 @@ from vsync.traces.adapters.lines import Fields
 
 @contextlib.contextmanager
 def spooled(events: Iterable[Fields]) -> Iterator[Callable[[], Iterator[Fields]]]:
-    """Reads all events, and yields a function that goes through them again. Raises OSError if the disk is full."""
+    """Writes all `events` to a temporary file, and provides a function that returns a new iterator over them on each
+    call.
+
+    Raises OSError if the disk is full.
+    """
     with tempfile.TemporaryFile(prefix="vsync-", buffering=0) as raw:
         file = io.BufferedRandom(raw)  # it is never closed, which would repeat a write that has failed
         count = 0

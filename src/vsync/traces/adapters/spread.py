@@ -1,8 +1,9 @@
-"""What Spread's own client prints, `spuser`, in one group.
+"""Reads the output of `spuser`, Spread's own client, for one group.
 
-It prints what it receives, and not what it sends. So a message is known by its sender and its text. Only a multicast
-can say that a message is ordered, so one client outside the group stands for all senders. The guarantees about
-multicasts are left out. Unreliable messages are skipped.
+`spuser` prints what it receives, and not what it sends. So a message is identified by its sender and its text. In a
+trace, only a multicast event can say that a message is totally ordered. So we invent these events, and attribute them
+all to one client outside the group. The guarantees that depend on real multicast events are not checked. Unreliable
+messages are skipped.
 
 Spread's manual page SP_receive(3) says what the parts of a membership message mean.
 """
@@ -33,7 +34,7 @@ _OUTPUT: Final = re.compile(
 
 
 def events_of(logs: Sequence[str], skipped: Skipped, *, plain: bool = False) -> Iterator[Fields]:
-    """The events in these logs. The views get numbers in an order that fits all logs."""
+    """Converts the logs of `spuser` into trace events. The views are numbered in an order that agrees with all logs."""
     own = [events for files in series_of(logs) for events in _clients(files, plain, skipped)]
     if len({events[0]["process"] for events in own}) < len(own):
         raise InputError("two logs are from the same private group: give each spuser its own -u")
@@ -59,7 +60,7 @@ def events_of(logs: Sequence[str], skipped: Skipped, *, plain: bool = False) -> 
 def _clients(files: Sequence[LogFile], plain: bool, skipped: Skipped) -> list[list[Fields]]:
     """Returns the events of each client in one log."""
     streams: dict[str | None, list[LogLine]] = {}
-    gap: list[LogLine] = []  # the last one in all streams, which includes those that appear later
+    gap: list[LogLine] = []  # the latest gap that affects all streams, even those that appear later
     for line in log_lines(files, plain=plain):
         gap = [line] if line.stream is None else gap
         for lines in streams.values() if line.stream is None else [streams.setdefault(line.stream, [*gap])]:
@@ -76,7 +77,7 @@ def _read(lines: list[LogLine], skipped: Skipped) -> Iterator[Fields]:
     lines = lines[:-1] if lines[-1].text is None else lines  # the output ends with a prompt
     text = "".join("\0\n" if line.text is None else line.text.rstrip() + "\n" for line in lines)
     me, group, before, line, place = "", "", list[str](), 0, 0
-    early_gap: Fields = {}  # before the first view, which names the client
+    early_gap: Fields = {}  # a gap before the first view, at which the client's name is still unknown
     for match in _OUTPUT.finditer(text):
         line, place = line + text.count("\n", place, match.start()), match.start()
         here: Fields = {"origin": (origin := lines[line].origin)}

@@ -1,8 +1,9 @@
-"""Notices views that break a guarantee only by the way in which a server logs them.
+"""Notices views that seem to break a guarantee only because of the way in which a server logs them.
 
-A server may log one view for each of its components, and keeps its name when it restarts. The checker takes the first
-for a view that is installed twice, and the second for a process that goes back in time. Either could also be the bug
-that the user looks for, so the importer drops nothing unasked. It says what it has seen, and what to do about it.
+A server may log the same view once for each of its components, which the checker takes for a view that is installed
+twice. A server may also keep its name when it restarts, and the checker then sees its view numbers go backwards. Either
+could also be the bug that the user is looking for. So the importer drops nothing unless it is asked to, and only
+reports what it has seen and what to do about it.
 """
 
 from collections.abc import Iterator
@@ -11,7 +12,7 @@ from vsync.traces.adapters.lines import Fields
 
 
 class ViewLines:
-    """Follows the views of each process in each group."""
+    """Tracks the latest view of each process in each group, to notice repeated views and falling view numbers."""
 
     def __init__(self) -> None:
         self._latest: dict[tuple[str, str | None], Fields] = {}
@@ -23,7 +24,7 @@ class ViewLines:
         return bool(event["event"] == "install" and self._latest.get(_member(event)) == event["view"])
 
     def add(self, event: Fields) -> None:
-        """Notes an event of the trace."""
+        """Processes the next event, and remembers the first repeated view and the first view whose number falls."""
         if event["event"] == "leave":
             self._latest.pop(_member(event), None)
         if event["event"] != "install":
@@ -38,7 +39,9 @@ class ViewLines:
             self._first_fallen = self._first_fallen or event
 
     def notes(self, pattern_file: str) -> Iterator[str]:
-        """Yields the first case of each kind, with its remedy."""
+        """Yields a warning with advice for the first repeated view, and one for the first falling view number, if
+        any.
+        """
         if event := self._first_repeated:
             yield (
                 f"{event['origin']}: {event['process']} repeats a view. If it only logs it twice, set "
