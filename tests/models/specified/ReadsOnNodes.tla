@@ -18,6 +18,13 @@ Knows(p, isDurable) ==
     /\ IF isDurable THEN IsDurable(p, Len(data[p])) ELSE ~ IsEverywhere(p, Len(data[p]))
     /\ UNCHANGED readsVars
 
+(* The configuration puts this in the place of Settles, which it equals. In *)
+(* an action, TLC follows each way of satisfying an \E. For Settles, that   *)
+(* is each combination of one answer from every member, which takes minutes *)
+(* late in a run. The comparison with TRUE makes TLC stop at the first.     *)
+Original == INSTANCE Reads
+SettlesAsValue(a, c) == Original!Settles(a, c) = TRUE
+
 Next ==
     \/ ReadsNext
     \/ \E version \in Seq(CallId) : ShowsToClient(version) \/ \E c \in CallId : Shows(c, version)
