@@ -4,11 +4,11 @@ There are three kinds of evidence, and each covers a gap of the others. Model ch
 but only for a few processes. A proof holds for any number, but is about an abstraction of the protocol. Trace
 validation shows that the Python code takes only steps that the specification allows, but only in the recorded runs.
 
-Each subpackage imports only those above it:
+Each subpackage imports only the subpackages above it in this list:
 
 - `tla` reads and writes the text of TLA+: modules, configurations, values and counterexamples. It runs nothing.
 - `tlc` runs the model checker TLC as a Java process, and turns its output into a verdict.
-- `stories` tells a counterexample in sentences, and argues from it why the formula is violated.
+- `stories` describes the steps of a counterexample in English, and explains why they violate the formula.
 - `catalog` has the stored models, their expected results, and the record of what has been checked (`vsync models`).
 - `apalache` runs the symbolic model checker Apalache, if it is installed (`vsync models --engine apalache`).
 - `evaluator` takes single steps of a user's specification in a JVM, for `vsync.tla` and for users' trace modules.

@@ -39,14 +39,14 @@ from vsync.modelcheck.tla.tla_source import without_comments
 from vsync.modelcheck.tlc.engine_process import disk_needed
 
 KEYS: Final = (*SECTIONS, "add", "remove")
-"""The keys with which a table differs from its base."""
+"""The keys with which a model's table states how its configuration differs from that of its base."""
 
 _WRITING: Final = threading.Lock()
 
 
 @attrs.frozen(kw_only=True)
 class GeneratedConfig:
-    """The text of a configuration that has no file in the specification."""
+    """A TLC configuration that exists as text in memory, and not as a `.cfg` file of the specification."""
 
     name: str
     text: str
@@ -58,9 +58,10 @@ class GeneratedConfig:
 
 
 class Configurations:
-    """The configurations of the models in a directory. `tables` has the folder and the table of each model.
+    """Finds or generates the TLC configuration of each model in a directory.
 
-    `bundled` returns those in which to look for a base that `tables` lacks.
+    `tables` maps each model's name to its folder and its table in `models.toml`. A table may name a base that is not in
+    `tables`. Such a base is looked up in the configurations that `bundled` returns.
     """
 
     def __init__(
@@ -73,14 +74,21 @@ class Configurations:
         self._known: dict[str, Configuration] = {}
 
     def source(self, name: str) -> Path | GeneratedConfig:
-        """Returns the written configuration of a model, or the generated one. Raises InputError if there is neither."""
+        """Returns the path of a model's `.cfg` file, or the configuration that is generated from the model's base.
+
+        Raises InputError if the model has neither a file nor a base.
+        """
         if path := self._file(name):
             return path
         origin = f"\\* Generated from the table [{name}] of models.toml, whose base is {self._tables[name][1]['base']}."
         return GeneratedConfig(name=name, text=f"{origin}\n{self.content(name).text()}")
 
     def content(self, name: str, derived: tuple[str, ...] = ()) -> Configuration:
-        """Returns the content of a model's configuration. `derived` are the models that are waiting for it."""
+        """Returns the parsed configuration of a model, and generates it from the model's base if necessary.
+
+        `derived` serves to detect a cycle of bases. It names the models whose generation has led to this recursive
+        call.
+        """
         if name in derived:
             cycle = " -> ".join((*derived[derived.index(name) :], name))
             raise InputError(f"{name}: the bases form a cycle, {cycle}: give one of these models a .cfg file instead")
@@ -92,14 +100,15 @@ class Configurations:
         return self._known[name]
 
     def of_base(self, name: str, derived: tuple[str, ...] = ()) -> Configuration:
-        """Returns the content of the configuration of a model's base."""
+        """Returns the parsed configuration of a model's base. `derived` is as for `content`."""
         owner, base = self._base(name)
         return owner.content(base, (*derived, name) if owner is self else ())
 
     def new_constants(self, name: str) -> tuple[str, ...]:
-        """Returns the names that a model gives a value, except those that it inherits from a model of another module.
+        """Returns the constants that a model's configuration sets, and that its TLA+ module therefore has to declare.
 
-        That module may have constants that this one lacks.
+        A constant is left out if the model inherits it from a base that runs a different module. The base's module may
+        declare constants that this model's module lacks, and that is no mistake.
         """
         valued, table = self.content(name).valued, self._tables[name][1]
         if "base" not in table:
@@ -111,7 +120,7 @@ class Configurations:
         return tuple(key for key in valued if key not in inherited)
 
     def _file(self, name: str) -> Path | None:
-        """Returns the written configuration of a model; None if it has a base."""
+        """Returns the path of a model's `.cfg` file, or None if its configuration is generated from a base."""
         folder, table = self._tables[name]
         path = folder / f"{name}.cfg"
         if "base" in table:
@@ -125,7 +134,7 @@ class Configurations:
         return path
 
     def _base(self, name: str) -> tuple["Configurations", str]:
-        """Returns the configurations that have the base of a model, and the name of that base."""
+        """Returns the `Configurations` object that contains a model's base, and the name of the base."""
         base: str = self._tables[name][1]["base"]
         if base in self._tables:
             return self, base
@@ -138,14 +147,20 @@ class Configurations:
 
 
 def constants_in(entries: Sequence[str], where: str) -> dict[str, str]:
-    """Returns what entries of CONSTANTS give to each name. Raises InputError, which names `where`, for a wrong one."""
+    """Parses CONSTANTS entries such as `N = 3` or `Send <- BadSend`, and returns the assignments by name.
+
+    Raises InputError for a malformed entry. `where` names the source of the entries in the error message.
+    """
     constants = {key: given for entry in entries for key, given in _assignments(where, entry).items()}
     refuse_ignored_in("\n".join((CONSTANTS, *entries)), where)
     return constants
 
 
 def _changed(base: Configuration, name: str, table: Mapping[str, Any]) -> Configuration:
-    """Returns the configuration of the base with the differences in a table: first removals, last additions."""
+    """Applies the differences in a model's table to the configuration of its base, and returns the result.
+
+    Removals are applied first, then replacements of whole sections, and additions last.
+    """
     constants, sections = dict(base.constants), dict(base.sections)
     for section, names in _entries(name, table.get("remove", {}), "remove."):
         present = tuple(constants) if section == CONSTANTS else sections.get(section, ())
@@ -173,7 +188,11 @@ def _changed(base: Configuration, name: str, table: Mapping[str, Any]) -> Config
 
 
 def _entries(name: str, keys: object, prefix: str) -> Iterator[tuple[str, list[str]]]:
-    """Yields the section that each key names, with its strings."""
+    """Yields each configuration section that the TOML table `keys` names, with the section's list of entries.
+
+    Raises InputError for an unknown section or a value of the wrong type. The message names the model, `name`, and puts
+    `prefix`, such as "add.", before the key.
+    """
     if not isinstance(keys, dict):
         raise InputError(
             f'{name}: `{prefix[:-1]}` needs a section: write, for example, {prefix}INVARIANTS = ["TypeOK"]'
@@ -197,7 +216,7 @@ def _assignments(name: str, entry: str) -> dict[str, str]:
 
 @cache
 def _scratch() -> str:
-    """Returns the directory of the generated files."""
+    """Returns the temporary directory for generated `.cfg` files, which is removed when the process exits."""
     directory = tempfile.mkdtemp(prefix="vsync-configurations-")
     atexit.register(shutil.rmtree, directory, ignore_errors=True)
     return directory

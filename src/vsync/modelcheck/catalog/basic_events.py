@@ -27,7 +27,11 @@ _WORDS = {
 
 
 def basic_events(model: Model, library: Sequence[Path]) -> tuple[Premise, ...]:
-    """Returns the events to watch in a model. There are none if it does not record the events of its processes."""
+    """Returns formulas with which TLC can detect a view change, a delivery or a crash in a model.
+
+    The formulas read the variable in which the bundled specification records each process's events. The result is empty
+    if the model has no such variable.
+    """
     modules = modules_used(model.module, library)
     variables = _bundled_variables(modules, model.module.stem)
     if "log" in variables and "VSGroups" in modules:
@@ -56,7 +60,10 @@ def basic_events(model: Model, library: Sequence[Path]) -> tuple[Premise, ...]:
 
 
 def never_reached(watched: Sequence[Premise], tlc: TlcResult) -> tuple[str, ...] | None:
-    """Returns the words for the events that a run has not reached; None if it watched none, or ended early."""
+    """Returns a phrase, such as "a crash", for each watched event that did not occur in a run of TLC.
+
+    Returns None if that is unknown, because no event was watched or TLC did not finish with the verdict "holds".
+    """
     if not watched or tlc.verdict is not TlcVerdict.HOLDS:
         return None
     reached = set(reached_in(tlc.printed))
@@ -64,7 +71,10 @@ def never_reached(watched: Sequence[Premise], tlc: TlcResult) -> tuple[str, ...]
 
 
 def _bundled_variables(modules: Mapping[str, Module], root: str) -> set[str]:
-    """Returns the root's variables that the specification declares. A user's own `history` may have any shape."""
+    """Returns the variables that the module `root` gets from bundled modules, by being or extending them.
+
+    Variables of a user's own modules are left out, because a user's `history` may have any shape.
+    """
     extended = [root]
     for name in extended:
         extended += [other for other in modules[name].extends if other in modules and other not in extended]

@@ -1,9 +1,10 @@
-"""Records on which text TLC has given each model its expected result.
+"""Records which version of each model TLC has checked with the expected result.
 
-Most models take too long for CI. So `results.toml` has a digest of each model's input, and the gate fails when that
-input has changed since. A second digest records on which text a model reached the premises of its guarantees.
+Most models take too long for CI. So `results.toml` has a digest of each model's input, and the tests fail when that
+input has changed since the last check. A second digest identifies the version in which a model reached the premises of
+its guarantees.
 
-Earlier releases kept the digests in `checked.toml`. That file is read in a directory without a `results.toml`, until
+Earlier releases stored the digests in `checked.toml`. That file is read in a directory without a `results.toml`, until
 the next `--pin` converts it.
 
 Spec: `spec/results.toml`.
@@ -28,16 +29,18 @@ from vsync.modelcheck.catalog.toml_files import parse_toml
 from vsync.modelcheck.catalog.twins import including_twins
 
 FILE: Final = "checked.toml"
-"""The record of earlier releases."""
+"""The file in which earlier releases stored the digests."""
 _TABLE: Final = "digests"
 
 
 class CheckedModels:
-    """The record in a directory, for some models as they are now. A later edit does not count as checked.
+    """Compares some models with the digests in a directory's `results.toml`, and records new results there.
+
+    The models' digests are computed when this object is created, so an edit made afterwards does not count as checked.
 
     Attributes:
-        pinned: The models for which `record` has written new counts.
-        renewed: Those for which it has written a new digest.
+        pinned: The names of the models for which `record` has written a new state count or depth.
+        renewed: The names of the models for which `record` has written a new digest.
     """
 
     def __init__(self, directory: Path, models: Sequence[Model], library: Sequence[Path]) -> None:
@@ -50,24 +53,31 @@ class CheckedModels:
         self.renewed: list[str] = []
 
     def changed(self) -> tuple[Model, ...]:
-        """Returns the models that TLC has not checked in their present form. Raises InputError without a record."""
+        """Returns the models that TLC has not checked in their present form.
+
+        Raises InputError if the directory has no file of recorded results.
+        """
         digests = self._recorded()
         return tuple(model for model in self._models if digests.get(model.name) != self.digests[model.name])
 
     def record(self, result: ModelResult) -> None:
-        """Records the counts and the digest of a result if it is as expected, apart from the counts.
+        """Stores a model's state count, depth and digest after a successful check.
 
-        It records both or neither. New counts beside the old digest would fail the model once an edit is undone.
-        Any verdict ends a model's deferral, so that a wrong one fails the gate.
+        A check is successful if its result is as expected in everything except the counts. The counts and the digest
+        are stored together or not at all. New counts beside the old digest would make the model fail once the edit is
+        undone.
+
+        If the model's check was deferred, any verdict ends the deferral, so that a wrong verdict makes the tests fail.
         """
-        # A distributed run has no watches. It is used only for a model that is known to reach its cases.
+        # A distributed run cannot report which cases it reaches. It is used only for a model that is known to reach
+        # them.
         reaches = () if result.distributed else result.model.reaches
         uncounted = attrs.evolve(result.model, states=None, depth=None, reaches=reaches)
         if result.tlc is None:
             return
         name = result.model.name
         if model_digests([result.model], self._library)[name] != self.digests[name]:
-            return  # it was edited before its turn, so TLC has seen another text
+            return  # the model was edited while it waited, so TLC has checked a different text
         if self._results and result.has_verdict:
             results.update_results(self._results, results.DEFERRED, {name: None})
         if differences_from(uncounted, result.tlc) or result.missed:
@@ -92,10 +102,11 @@ class CheckedModels:
 
 
 def convert_checked_toml(directory: Path) -> None:
-    """Moves the digests of a directory's `checked.toml`, if that is its record, into a new `results.toml`.
+    """Converts the `checked.toml` of an earlier release into a new `results.toml`, and deletes the old file.
 
-    The new file also serves the folders below, so their records go into it too. Raises InputError if one is damaged, or
-    if another program's file is in the way.
+    This does nothing if a `results.toml` already applies to the directory. The new file also applies to the subfolders,
+    so their `checked.toml` files are merged into it. Raises InputError if an old file is damaged, or if another program
+    has a file named `results.toml` in the directory.
     """
     if results.find_results(directory) or not (directory / FILE).exists():
         return
@@ -106,7 +117,7 @@ def convert_checked_toml(directory: Path) -> None:
     records = {path: _digests_in(path) for path in old}
     results.create_results(new, {name: digest for digests in records.values() for name, digest in digests.items()})
     for path, digests in records.items():
-        if digests or path.parent == directory:  # one below without any may be another program's
+        if digests or path.parent == directory:  # an empty file in a subfolder may be another program's
             path.unlink()
 
 
@@ -119,7 +130,7 @@ def _digests_in(path: Path) -> dict[str, str]:
 
 
 def forget_removed(directory: Path) -> None:
-    """Removes the results of models that no longer exist from the `results.toml` that serves a directory."""
+    """Removes the entries of models that no longer exist from the `results.toml` that applies to a directory."""
     if path := results.find_results(directory):
         present = {model.name for model in including_twins(load_models(path.parent))}
         for section in (results.MODELS, results.PREMISES, results.DEFERRED):

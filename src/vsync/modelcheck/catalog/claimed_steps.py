@@ -1,7 +1,7 @@
 r"""Reads `steps.toml`: the steps that models have to take.
 
-A model holds whatever an action does, if its environment never offers that action. So models claim steps, and TLC
-watches for them, and records them, like the premises of guarantees.
+A bug in an action goes unnoticed if a model never enables that action. So a model lists the steps that it claims to
+take. TLC reports whether they occur, and the result is recorded, just as for the premises of guarantees.
 
     [[steps]]
     models = { MCFlushService = "Flush" }       # each model, with the module whose actions it takes
@@ -39,7 +39,7 @@ class _Claim(msgspec.Struct, forbid_unknown_fields=True):
     when: str = "vars' # vars"
 
     def formulas(self) -> Iterator[tuple[str, str]]:
-        """Yields the name of each action and case, with a formula that is true of its steps."""
+        """Yields the name of each action and case, with a TLA+ formula that is true when a model takes such a step."""
         for call in self.actions:
             yield call.partition("(")[0], self._quantified(self.instance + call)
         for name, formula in self.cases.items():
@@ -58,7 +58,10 @@ class _File(msgspec.Struct, forbid_unknown_fields=True):
 
 
 def claimed_steps(folders: Sequence[Path]) -> dict[str, list[Premise]]:
-    """Returns the steps that each model claims, named `Module_Action`. Raises InputError for a wrong file."""
+    """Reads the `steps.toml` files in some folders, and returns the steps that each model must take, by model name.
+
+    Each step is a `Premise` with a name of the form `Module_Action`. Raises InputError for a malformed file.
+    """
     claimed: dict[str, list[Premise]] = defaultdict(list)
     for path in [folder / FILE for folder in folders if (folder / FILE).is_file()]:
         try:

@@ -1,8 +1,9 @@
 """Decides whether a deadlock is an error in a model whose configuration and table do not say.
 
-It is, as in plain TLC, because a configuration that was written for TLC relies on that. The bundled models are the
-exception. Each has bounds, such as a number of multicasts, and its runs end when they have used these up. So do the
-runs of a user's module that extends one.
+By default a deadlock is an error, as in plain TLC, because a configuration that was written for TLC relies on that.
+
+The bundled models are the exception. Each has bounds, such as a number of multicasts, and its runs end when they have
+used up the bounds. The same applies to a user's module that extends the module of a bundled model.
 """
 
 from collections.abc import Sequence
@@ -19,7 +20,12 @@ from vsync.modelcheck.tla.tla_source import extended, modules_used
 def checks_deadlock(
     name: str, in_table: bool | None, configuration: Configuration, module: Path, library: Sequence[Path]
 ) -> bool:
-    """Whether a deadlock is an error in a model, by its table, its configuration, or else its module."""
+    """Returns whether TLC should report a deadlock as an error in a model.
+
+    `in_table` is the value of the key `deadlock` in the model's table, or None if the key is missing. If neither the
+    table nor the configuration says, a deadlock is an error unless `runs_end_by_design`. Raises InputError if the two
+    contradict each other.
+    """
     configured = configuration.checks_deadlock
     if {in_table, configured} == {True, False}:
         raise InputError(f"{name}: `deadlock` contradicts CHECK_DEADLOCK in its configuration: remove one of them")
@@ -29,7 +35,10 @@ def checks_deadlock(
 
 
 def runs_end_by_design(module: Path, library: Sequence[Path]) -> bool:
-    """Whether a module is, or extends, one with the name of a bundled model's module."""
+    """Returns whether a module's runs are meant to end, so that a state without successors is no error.
+
+    We assume so if the module, or a module that it extends, has the name of a bundled model's module.
+    """
     if module.stem in names_of_bundled_models():
         return True
     own = extended(module.stem, modules_used(module, library)).values()
@@ -38,6 +47,9 @@ def runs_end_by_design(module: Path, library: Sequence[Path]) -> bool:
 
 @cache
 def names_of_bundled_models() -> frozenset[str]:
-    """Returns the modules that bundled models run. Those of earlier releases count, since a user may have a copy."""
+    """Returns the names of the `MC...` modules that the bundled models run.
+
+    The modules of earlier releases are included, since a user may have a copy of one.
+    """
     released = (file.removesuffix(".tla") for files in releases().values() for file in files if file.endswith(".tla"))
     return frozenset(name for name in (*bundled_modules(), *released) if name.startswith("MC"))

@@ -1,10 +1,12 @@
-"""Computes a digest of the text of a model, which tells whether a recorded result still applies.
+"""Computes a digest of the text of a model, which shows whether a recorded result still applies.
 
-The digest covers only what can affect the result: no comments, no unnamed theorems, no definition that the model does
-not use, and no module that only such a definition instantiates. A definition counts as used if its name occurs in
-anything that is used, in whichever module. The digest of a model also covers the `tla2tools.jar` that checks it,
-whether that TLC's own cache is on, and the theorem that it stands for, if any. The bundled jar with its repairs counts
-as another jar than without them, so a result from before the repairs is checked again.
+The digest covers only what can affect the result. It leaves out comments, unnamed theorems, definitions that the model
+does not use, and modules that only such definitions instantiate. A definition counts as used if its name occurs in any
+used text, in whichever module.
+
+The digest also covers the `tla2tools.jar` that checks the model, whether TLC's own cache is on, and the theorem that
+the model checks, if any. vsync repairs some bugs of the bundled TLC (see `tlc.repairs`). The repaired jar counts as a
+different jar, so a result from before the repairs is checked again.
 """
 
 import hashlib
@@ -28,7 +30,7 @@ from vsync.modelcheck.tlc.repairs.class_path import BUNDLED_JAR, REPAIRED_JAR, j
 from vsync.modelcheck.tlc.tlc import find_jar
 
 _WITHOUT_REPAIRS: Final = ""
-"""The bundled jar as it is adds nothing to a digest."""
+"""What identifies the unrepaired bundled jar in a digest. It is empty, so that jar adds nothing to the digest."""
 
 _WORD: Final = re.compile(r"\w+")
 _SUBSCRIPT: Final = re.compile(r"^(?:[WS]F)?_")
@@ -43,17 +45,21 @@ def model_digests(models: Sequence[Model], library: Sequence[Path]) -> dict[str,
 
 
 def text_digests(models: Sequence[Model], library: Sequence[Path]) -> dict[str, str]:
-    """Like `model_digests`, but the same for any TLC."""
+    """Returns a digest of each model by name. Unlike `model_digests`, it does not depend on which TLC is in use."""
     return {model.name: _digest(model, source, _WITHOUT_REPAIRS) for model, source in _with_sources(models, library)}
 
 
 @reading_once()
 def edited_since(record: Mapping[str, object], models: Sequence[Model], library: Sequence[Path]) -> list[Model]:
-    """Returns the models whose text differs from that of their digests in `record`.
+    """Returns the models that have been edited since their digests were recorded.
 
-    Another jar is no edit, and nor are the repairs, another choice about TLC's cache, or the check for deadlocks that a
-    model has got by default since its result. A model that lacks one of its modules counts as edited. The reason is
-    reported when it is checked.
+    `record` maps the name of each model to its recorded digest.
+
+    Some changes alter a digest, but do not count as edits. These are a switch from the bundled jar to another one, the
+    repairs of the bundled jar, and a different setting of TLC's cache. Nor does it count if the model now checks for
+    deadlocks by default, and did not when its digest was recorded.
+
+    A model that lacks one of its modules counts as edited. The missing module is reported when the model is checked.
     """
     jars = dict.fromkeys([_WITHOUT_REPAIRS, REPAIRED_JAR, _jar_in_use()])
     by_module: dict[Path, list[Model]] = defaultdict(list)
@@ -73,13 +79,20 @@ def edited_since(record: Mapping[str, object], models: Sequence[Model], library:
 
 
 def differing_parts(one: Module, other: Module) -> set[str]:
-    """Returns the definitions in which two versions of a module differ. The empty name stands for all the rest."""
+    """Returns the names of the definitions in which two versions of a module differ, ignoring comments.
+
+    The result contains the empty string if the versions differ outside their definitions, such as in a declaration.
+    """
     first, second = ({(name, part.text) for name, part in _parts_of(each).items()} for each in (one, other))
     return {name for name, _ in first ^ second}
 
 
 def premise_digests(models: Sequence[Model], library: Sequence[Path]) -> dict[str, str]:
-    """Returns, for each model that claims premises, a digest of these and of its runs, but not of its properties."""
+    """Returns, by model name, a digest of all that decides whether a model reaches the premises of its guarantees.
+
+    The digest covers the premises and whatever determines the model's runs, but not the invariants and properties that
+    the model checks. Models that need not reach any premise are left out.
+    """
     digests = {}
     claiming = _as_checked([model for model in models if model.claimed])
     for model, source in _with_sources(claiming, library, HISTORY_PREMISES):
@@ -91,7 +104,10 @@ def premise_digests(models: Sequence[Model], library: Sequence[Path]) -> dict[st
 
 @reading_once()
 def _with_sources(models: Sequence[Model], library: Sequence[Path], *more: str) -> list[tuple[Model, "_Source"]]:
-    """Returns each model with its modules, and with those named in `more` that exist."""
+    """Pairs each model with a `_Source` that contains all the TLA+ modules that the model needs.
+
+    `more` names optional modules. The first of them that exists is added to each source.
+    """
     paths = {each: each.search_path(library) for each in {model.sources for model in models}}
     added = {
         each: [path for folder in folders for name in more if (path := folder / f"{name}.tla").is_file()][:1]
@@ -111,7 +127,10 @@ def _with_sources(models: Sequence[Model], library: Sequence[Path], *more: str) 
 
 
 class _Part:
-    """A definition, or the rest of a module: its text, and the names and modules that it mentions."""
+    """A piece of a TLA+ module, with the names and modules that its text mentions.
+
+    A piece is either one definition, or all of the module's text outside its definitions.
+    """
 
     def __init__(self, text: str, extends: Sequence[str] = (), heading: str = "") -> None:
         words = set(_WORD.findall(text))
@@ -121,7 +140,9 @@ class _Part:
 
 
 class _Source:
-    """Some modules and all that they use."""
+    """Some root modules and all the modules that they use, split into definitions so that unused ones can be left
+    out.
+    """
 
     def __init__(self, roots: Sequence[Path], sources: Sources, library: Sequence[Path]) -> None:
         modules = {name: module for root in roots for name, module in sources.modules(root, library).items()}
@@ -132,7 +153,10 @@ class _Source:
         self.used_by = lru_cache(maxsize=1)(self._used_by)  # a model is digested with each jar in turn
 
     def _used_by(self, text: str) -> str:
-        """Returns all that this text uses, directly or not."""
+        """Returns the concatenated source of all definitions that `text` uses, directly or indirectly.
+
+        The result also has the declarations and assumptions of the modules that are used.
+        """
         used: set[tuple[str, str]] = set()
         names, modules = {"", *_Part(text).names}, set(self._roots)
         while found := {(each, name) for each in modules for name in self._parts.get(each, {}).keys() & names} - used:
@@ -145,7 +169,11 @@ class _Source:
         return "".join(self._parts[module][name].text for module, name in in_order)
 
     def _in_order(self, modules: set[str]) -> list[str]:
-        """Returns these modules breadth-first from each root, so that their order depends on no other module."""
+        """Returns the given module names in breadth-first order from each root module.
+
+        The search passes only through the given modules, so that an unused module cannot change the order, and thus a
+        digest.
+        """
         order: list[str] = []
         for root in self._roots:
             for name in (reached := [root]):
@@ -156,15 +184,20 @@ class _Source:
 
 @lru_cache(maxsize=512)
 def _parts_of(module: Module) -> dict[str, _Part]:
-    """Returns the definitions of a module by name, and the rest under the empty name."""
+    """Splits a module into its definitions, by name.
+
+    The text outside the definitions has the empty string as its key.
+    """
     text, parts, rest, done = module.plain, {}, "", 0
     for each in sorted(module.definitions.values(), key=lambda each: each.start):
         begins = text.rfind("\n", 0, each.start) + 1
         rest += _without_theorems(text[done:begins])
-        is_assumed = re.search(r"\b(?:ASSUME|ASSUMPTION|AXIOM)\s*$", text[done:begins])  # with its name on a new line
+        # A named assumption, whose name is on the line after the keyword.
+        is_assumed = re.search(r"\b(?:ASSUME|ASSUMPTION|AXIOM)\s*$", text[done:begins])
         done = each.start + len(each.body)
         parts[each.name] = _Part(_compact(text[begins:done]), heading=f"{each.module}\n")
-        if is_assumed or hides_a_unit(each.body):  # any model may depend on that unit
+        # The body hides a declaration or the like, on which any model may depend.
+        if is_assumed or hides_a_unit(each.body):
             rest += _compact(each.body)
     return parts | {"": _Part(rest + _without_theorems(text[done:]), module.extends)}
 
@@ -174,7 +207,10 @@ def _without_theorems(text: str) -> str:
 
 
 def _jar_in_use() -> str:
-    """Returns what stands for the TLC in use. Records can also be read without any jar."""
+    """Returns the text that identifies the current TLC jar in a digest.
+
+    If no jar is found, this assumes the repaired bundled jar, so that recorded results can be read without any jar.
+    """
     try:
         digest = jar_digest(find_jar())
     except EngineError:
@@ -183,7 +219,10 @@ def _jar_in_use() -> str:
 
 
 def _as_checked(models: Sequence[Model]) -> Sequence[Model]:
-    """Returns the models as the TLC in use checks them. The repaired one has no choice about its cache."""
+    """Returns the models with the `tlc_cache` setting that will really apply when they are checked.
+
+    The repaired bundled TLC ignores that setting, so it is set to False when that TLC is in use.
+    """
     if _jar_in_use() != REPAIRED_JAR:
         return models
     return [attrs.evolve(model, tlc_cache=False) if model.tlc_cache else model for model in models]

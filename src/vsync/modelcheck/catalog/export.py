@@ -21,7 +21,10 @@ def files_of(model: Model, library: Sequence[Path]) -> dict[str, str]:
 
 
 def missing_from(model: Model, library: Sequence[Path]) -> str:
-    """Returns which module an export of this model lacks, and where to get it; or an empty string."""
+    """Returns a message that names a module that a model's export would lack, and says where to get the module.
+
+    Returns an empty string if no module is missing.
+    """
     modules = model.sources.modules(model.module, library)
     if not may_be_missing(modules):
         return ""

@@ -1,4 +1,7 @@
-"""The counterexample in the result of a model: as a story, and as files. `vsync.modelcheck.stories` has the words."""
+"""Presents the counterexample in a model's result, as a description in English (a *story*) and as files.
+
+The sentences themselves are built by `vsync.modelcheck.stories`.
+"""
 
 import re
 import tempfile
@@ -43,19 +46,25 @@ def found(result: ModelResult) -> bool:
 
 
 def can_be_drawn(result: ModelResult) -> bool:
-    """Whether the counterexample of a model has service events, so that `write_counterexample` writes a page."""
+    """Returns whether `write_counterexample` can write an HTML page that plays a model's counterexample.
+
+    The page needs events to draw, such as multicasts, deliveries and views, and not every model records those.
+    """
     return any(_counterexample(result).events)
 
 
 def introduction(result: ModelResult) -> str:
-    """Returns a sentence with the note of a model that is meant to be violated; else nothing."""
+    """Returns a sentence that introduces an intended counterexample, such as "The planted bug: <the model's note>."
+
+    Returns an empty string if the model is not meant to be violated.
+    """
     model = result.model
     is_meant = model.kind in _NOTES or model.verdict == "violated"
     return f"{_NOTES.get(model.kind, 'The model')}: {model.note}." if is_meant else ""
 
 
 def story_of(result: ModelResult, *, library: Sequence[Path] = ()) -> Story:
-    """Returns the counterexample of a model as a story.
+    """Returns a model's counterexample as a `Story`, which describes each step and the violation in English.
 
     `library` names directories of modules, as for `run_models`. Raises InputError for a state that cannot be read.
     """
@@ -69,12 +78,18 @@ def story_of(result: ModelResult, *, library: Sequence[Path] = ()) -> Story:
 
 
 def described_steps(result: ModelResult, *, library: Sequence[Path] = ()) -> tuple[Step, ...]:
-    """Returns only the steps of `story_of`, without the marks of an edit."""
+    """Returns the steps of a model's counterexample, each described in English.
+
+    Unlike `story_of`, this does not explain the violation, or point out the steps that a user's edit has made possible.
+    """
     return _counterexample(result).steps(_evaluation(result, library, {}))
 
 
 def write_trace(result: ModelResult, path: Path) -> bool:
-    """Writes the service events of a counterexample as a trace for `vsync show`, and returns whether there are any."""
+    """Writes the multicasts, deliveries and other events of a counterexample as a trace file for `vsync show`.
+
+    Returns whether the counterexample has any such events.
+    """
     run = _counterexample(result)
     return bool(run.write_trace(path, source=f"TLC, {result.model.name}, {run.tlc.violated}"))
 
@@ -82,10 +97,11 @@ def write_trace(result: ModelResult, path: Path) -> bool:
 def write_counterexample(result: ModelResult, directory: Path, *, library: Sequence[Path] = ()) -> tuple[Path, ...]:
     """Writes the counterexample of a model into a directory, and returns the paths of the files.
 
-    The `.txt` file has its story, with the variables. The `.jsonl` file is that of `write_trace`, and the `.html`
-    file plays the run. Both are left out if the model has no histories.
+    The `.txt` file describes each step in English, with the variables. The `.jsonl` file is a trace for `vsync show`,
+    and the `.html` file plays the run. The last two are left out if the model does not record the events of its
+    processes.
 
-    Raises InputError if a file cannot be written, or would replace one that is not of an earlier counterexample.
+    Raises InputError if a file cannot be written, or would overwrite anything other than an earlier counterexample.
     """
     name, story = result.model.name, story_of(result, library=library)
     files = {directory / f"{name}.txt": "".join(f"{line}\n" for line in _lines(result, story)).encode()}
@@ -94,7 +110,7 @@ def write_counterexample(result: ModelResult, directory: Path, *, library: Seque
         if write_trace(result, trace):
             page = page_of(_counterexample(result), story, trace, name, introduction(result), _bounds(result))
             files |= {directory / trace.name: trace.read_bytes(), directory / f"{name}.html": page.encode()}
-    is_story = beginning_with(re.escape(name.encode()) + rb"(?s: .*\n\r?\n\d+  .*\n     )")  # as `_lines` has it
+    is_story = beginning_with(re.escape(name.encode()) + rb"(?s: .*\n\r?\n\d+  .*\n     )")  # the format of `_lines`
     tests = {".txt": is_story, ".jsonl": trace_of("TLC, "), ".html": is_page}
     write_unnamed(files, lambda path: tests[path.suffix](path), "name another directory for the counterexamples")
     return tuple(files)
@@ -106,9 +122,10 @@ def _counterexample(result: ModelResult) -> Counterexample:
 
 
 def _before_the_edit(model: Model, library: Sequence[Path]) -> dict[str, str]:
-    """Returns the earlier text of each edited module of the specification that a model uses, by its name.
+    """Returns the original text of each module of the specification that a model uses and the user has edited.
 
-    For a copy, that is the bundled module. If the bundled one is itself edited, as in a checkout, only git has it.
+    The keys are module names. If the user works on a copy of the specification, the original is the bundled module. In
+    a checkout of vsync the bundled module is itself edited, so the original comes from git.
     """
     copy = model.sources.copy
     if copy is None:

@@ -13,8 +13,8 @@ Each folder with models has a `models.toml`, and each of its tables is one model
     unreached = ["CausalPair"]       # premises that it need not reach: see `vsync.modelcheck.catalog.premises`
     verify = true                    # whether `vsync verify` may run it; false if left out
     ci = true                        # whether the tests run it, as they do those of `verify`; false if left out
-    spans = "channels that reorder"  # a case that the module claims, for which each quick check of an edit runs it
-    theorem = 1                      # which THEOREM of it is checked: see `vsync.modelcheck.catalog.theorems`
+    spans = "channels that reorder"  # a situation that the module claims to handle; quick checks prefer such models
+    theorem = 1                      # the number of the THEOREM to check: see `vsync.modelcheck.catalog.theorems`
     deadlock = false                 # whether a state without successors is an error; if left out, see `deadlocks`
     note = "3 processes, 1 crash"    # the bounds, in words
     length = "brief"                 # brief (up to 15 s), medium, long (a minute or more); for scheduling
@@ -91,16 +91,22 @@ LENGTHS = ("brief", "medium", "long")
 
 @attrs.frozen(kw_only=True)
 class Model:
-    """One model: its files, and the result that TLC must give.
+    """One TLC model: its files, its settings, and the result that TLC must give.
 
-    `listed_in` is the `models.toml` with its table, and `pinned_in` the file that has its counts. A model that is given
-    as a `.cfg` file has neither. `sources` says where the modules that it uses are.
+    Most attributes are the keys of the model's table, which the docstring of this module describes.
 
-    `premises` are those of its guarantees, and `witnessed` is the recorded digest of the text on which it reached them.
-    `recorded` is that of the text on which it last gave its expected result. For a planted bug, `planted` has the
-    definitions that it replaces, and its base does not. `tlc_cache` turns on the cache of a TLC other than the bundled
-    one, and `pinned_with_cache` says that it was on for the pinned result. `changed_constants` has the entries that
-    `with_constants` has added, and `changed_runs` the settings of `with_runs`.
+    Attributes:
+        premises: The situations that the model has to reach, so that its guarantees do not hold vacuously.
+        witnessed: The recorded digest of the version in which the model last reached its premises.
+        recorded: The recorded digest of the version in which the model last gave its expected result.
+        tlc_cache: Whether to turn on TLC's own cache. It applies only to a TLC other than the bundled one.
+        pinned_with_cache: Whether that cache was on when the result was pinned.
+        planted: For a planted bug, the definitions that its configuration replaces and its base does not.
+        changed_constants: The entries that `with_constants` has added.
+        changed_runs: The settings that `with_runs` has applied.
+        listed_in: The `models.toml` with the model's table. It is None for a model that is given as a `.cfg` file.
+        pinned_in: The file with the model's expected state count and depth. It is None if `listed_in` is.
+        sources: Where to find the modules that the model uses.
     """
 
     name: str
@@ -168,7 +174,10 @@ class Model:
         )
 
     def with_runs(self, settings: Mapping[str, int]) -> "Model":
-        """Returns the model with other `runs`, `steps` or `seed`. Raises InputError if it then has no `runs`."""
+        """Returns a copy of the model with different settings for its random runs: `runs`, `steps` or `seed`.
+
+        Raises InputError if neither the model nor `settings` gives the number of runs.
+        """
         stored = attrs.asdict(self.random) if self.random else {}
         if "runs" not in (*stored, *settings):
             raise InputError(f"--{next(iter(settings))} is for random runs, and {self.name} has none: add --runs")
@@ -177,12 +186,12 @@ class Model:
 
     @property
     def is_changed(self) -> bool:
-        """Whether it has other constants or random runs than its files state."""
+        """Whether `with_constants` or `with_runs` has overridden the settings in the model's files."""
         return bool(self.changed_constants or self.changed_runs)
 
     @property
     def checked_config(self) -> Path:
-        """A file with `config_text`: the snapshot if there is one, or else `config`."""
+        """The `.cfg` file to give to TLC: the copy that `with_snapshot` has taken if there is one, or else `config`."""
         return self._snapshot.path() if self._snapshot and isinstance(self._config, Path) else self.config
 
     @property
@@ -192,19 +201,19 @@ class Model:
 
     @property
     def config_text(self) -> str:
-        """The text of that file, or of its snapshot."""
+        """The text of the model's configuration. After `with_snapshot`, later edits of the file do not change it."""
         if not isinstance(self._config, Path):
             return self._config.text
         return self._snapshot.text if self._snapshot else text_of(self._config)
 
     @property
     def configuration(self) -> Configuration:
-        """The content of that file."""
+        """The model's configuration, parsed from `config_text`."""
         return Configuration.parse(self.config_text)
 
     @property
     def configured_in(self) -> Path:
-        """The model's own `.cfg` file, or the list with the table from which its configuration is generated."""
+        """The file that states the model's configuration: its own `.cfg` file, or `models.toml` if it has a base."""
         return self._config if isinstance(self._config, Path) else self.listed_in or self.config
 
     @property
@@ -214,43 +223,53 @@ class Model:
 
     @property
     def claimed(self) -> tuple[Premise, ...]:
-        """The premises that it must reach."""
+        """The premises that the model must reach: all except those that its table lists under `unreached`."""
         return tuple(each for each in self.premises if each.name not in self.unreached)
 
     @property
     def unclaimed(self) -> dict[str, tuple[str, ...]]:
-        """The other premises, each with the guarantees that may therefore hold trivially, in whole or in part."""
+        """The premises that the model's table lists under `unreached`, each with the guarantees that depend on it.
+
+        Those guarantees may hold vacuously in this model, in whole or in part.
+        """
         return {each.name: each.guarantees for each in self.premises if each.name in self.unreached}
 
     @property
     def ties_a_proof(self) -> bool:
-        """Whether it compares a module with the system of a proof. A harmless edit may violate such a model."""
+        """Whether the model compares a module with the abstraction that a proof is about (a `PR...` module).
+
+        Even a harmless edit of the specification may violate such a model.
+        """
         return self.checks.startswith("PR")
 
     @property
     def in_ci(self) -> bool:
-        """Whether the tests run it."""
+        """Whether the test suite runs this model."""
         return self.verify or self.ci
 
     @property
     def runs_alone(self) -> bool:
-        """Whether the model is long enough to run alone, and can use all cores."""
+        """Whether the model should run on all cores with no other model beside it, because it takes long."""
         is_long = self.length == "long" and (self.tier == "full" or bool(self.changed_constants))
         return is_long and self.kind != "liveness" and not self.random
 
     @property
     def brief(self) -> bool:
-        """Whether it takes a few seconds at most."""
+        """Whether the model's check is expected to take at most about 15 seconds."""
         return self.length == "brief"
 
 
 def load_models(path: Path) -> tuple[Model, ...]:
-    """Returns the models of the file `path` in its order; if it is a directory, of each `models.toml` below it.
+    """Reads the models of a `models.toml` file, or of all such files below a directory.
 
-    The models of several files are ordered by the module that they check. Bases and modules may be anywhere in the
-    directory, or in a directory above it that has the `results.toml`. A `base` or `module` that is not there is the
-    bundled one, unless the directory is a copy of the specification. Raises InputError with the name of the model if a
-    table is not as described at the top of this module.
+    The models of one file are returned in the file's order. The models of several files are ordered by the module that
+    they check.
+
+    A model's `base` and `module` may be anywhere in the directory, or in a directory above it that has the
+    `results.toml`. If they are not there, the bundled ones are used, unless the directory is a copy of the
+    specification.
+
+    Raises InputError with the name of the model if a table is not as described at the top of this module.
     """
     lists = _lists_below(path) if path.is_dir() else [path]
     if not lists:
@@ -262,7 +281,10 @@ def load_models(path: Path) -> tuple[Model, ...]:
 
 
 def table_beside(config: Path) -> Mapping[str, Any]:
-    """Returns the table of a `.cfg` file in the list beside it; empty if there is none. Raises InputError if wrong."""
+    """Returns the table for a `.cfg` file from the `models.toml` in the same folder.
+
+    The result is empty if there is no such table. Raises InputError if the table is malformed.
+    """
     listed = config.with_name(LIST)
     table = tables_in(listed).get(config.stem, {}) if listed.is_file() else {}
     if table:
@@ -271,11 +293,13 @@ def table_beside(config: Path) -> Mapping[str, Any]:
 
 
 def select(models: Sequence[Model], names: Iterable[str] = (), tier: str | None = None) -> tuple[Model, ...]:
-    """Returns the models with these names, in their order.
+    """Returns the models that the user has asked for by name and tier, in the order of `models`.
 
-    A name is that of a model or of a module; a module stands for the models that check it. The tier "quick" leaves out
-    longer models, unless they are named themselves. Raises InputError for an unknown name, with similar ones, and for a
-    module that has only longer models.
+    A name is that of a model or of a module. A module's name selects the models that check the module, and no name at
+    all selects every model. The tier "quick" leaves out the models of the full tier, except those that are named
+    explicitly.
+
+    Raises InputError for an unknown name, and for a module that has no model in the tier.
     """
     known = dict.fromkeys(name for model in models for name in (model.name, model.checks))
     wanted = tuple(names)
@@ -296,7 +320,7 @@ def select(models: Sequence[Model], names: Iterable[str] = (), tier: str | None 
 
 
 def refuse_unknown_constants(model: Model, library: Sequence[Path]) -> None:
-    """Raises InputError if TLC would ignore what a model gives to a name."""
+    """Raises InputError if a model's configuration sets a name that TLC would silently ignore, such as a typo."""
     modules = modules_used(model.module, library)
     refuse_unsettable(model.configuration, modules, model.module.stem, model.new_constants)
 
@@ -323,7 +347,9 @@ _KEYS = TableKeys(
 
 
 class _Catalog:
-    """The tables of some lists of models, with all that they refer to: other tables, modules and results."""
+    """Builds `Model` objects from some `models.toml` files, and from the bases, modules and results that they refer
+    to.
+    """
 
     def __init__(self, directory: Path, lists: Sequence[Path]) -> None:
         from vsync.modelcheck.catalog.premises import Premises  # a model that is a file starts sooner without it
@@ -347,7 +373,7 @@ class _Catalog:
         self._configurations = Configurations(in_folders, bundled=None if self._sources.copy else _bundled)
 
     def model(self, name: str) -> Model:
-        """Returns the model of one table, or raises InputError."""
+        """Builds the model with this name from its table. Raises InputError if the table is inconsistent."""
         file, table = self.tables[name]
         random = random_runs(name, table)
         in_table = self._results is None or "states" in table or "depth" in table
@@ -403,7 +429,10 @@ class _Catalog:
         return model
 
     def refuse_unused_premises(self) -> None:
-        """Raises InputError for premises that apply to no model. A copy of the specification may lack some models."""
+        """Raises InputError if `premises.toml` or `steps.toml` has an entry that applies to no model.
+
+        A copy of the specification is not checked, because it may lack some models.
+        """
         if self._sources.copy is None:
             self._premises.refuse_unknown_models(self.tables)
             self._premises.refuse_unused(
@@ -421,7 +450,11 @@ class _Catalog:
         return tuple(each for each, given in own.items() if given.startswith("<-") and each not in base)
 
     def _module(self, name: str) -> Path:
-        """Returns the module of a model: beside its list, or else the first one of that name in the directory."""
+        """Returns the path of the TLA+ module that a model runs.
+
+        The module is looked for beside the model's `models.toml`, then in the rest of the directory, and last among the
+        bundled modules.
+        """
         file, table = self.tables[name]
         own = file.parent / f"{table.get('module', name)}.tla"
         if found := own if own.is_file() else self._modules.get(own.name):
@@ -447,9 +480,12 @@ def _bundled() -> Configurations:
 
 
 def _lists_below(directory: Path) -> list[Path]:
-    """Returns the lists of models in a directory. Those in a folder `checks` come after the models that they add to."""
-    # A list counts even in a hidden folder. Most of those belong to other programs, so there `rglob` does the search:
-    # it follows no link, and passes over what it cannot read.
+    """Returns the paths of all `models.toml` files below a directory.
+
+    Files below a folder named `checks` come last, because their models supplement those of the other files.
+    """
+    # A `models.toml` counts even in a hidden folder. Most hidden folders belong to other programs, so we search them
+    # with `rglob`, which follows no link and skips what it cannot read.
     hidden = [
         file
         for file in directory.rglob(LIST)
@@ -460,7 +496,7 @@ def _lists_below(directory: Path) -> list[Path]:
 
 
 def _read_tables(path: Path) -> dict[str, dict[str, Any]]:
-    """Returns the tables of one list of models. Raises InputError unless each has the keys of a model."""
+    """Returns the tables of one `models.toml`, by model name. Raises InputError for a wrong or missing key."""
     tables = tables_in(path)
     for name, table in tables.items():
         _KEYS.check(name, table)
@@ -476,7 +512,10 @@ def _fix(name: str, table: dict[str, Any]) -> tuple[tuple[str, str], ...]:
 
 
 def random_runs(name: str, table: Mapping[str, Any]) -> RandomRuns | None:
-    """Returns the random runs that a table asks for, if any."""
+    """Returns the settings for random runs in a model's table, or None if the model is to be explored exhaustively.
+
+    Raises InputError if the keys contradict each other. `name` is the model's name, for the message.
+    """
     if "reaching_runs" in table and not table.get("reaches"):
         raise InputError(f"{name}: `reaching_runs` counts the runs that reach a case: add `reaches`, or remove it")
     if "runs" not in table:
@@ -492,7 +531,11 @@ def random_runs(name: str, table: Mapping[str, Any]) -> RandomRuns | None:
 
 
 def _length(name: str, table: dict[str, Any]) -> str:
-    """Returns a model's `length`. Without one, it follows from `seconds`, which release 0.1.0 wrote, or the verdict."""
+    """Returns how long a model is expected to take: "brief", "medium" or "long".
+
+    Normally this is the table's key `length`. Release 0.1.0 wrote `seconds` instead, which is converted. Without either
+    key, the length is guessed from the tier and the expected verdict.
+    """
     if "length" in table:
         if table["length"] not in LENGTHS:
             raise InputError(f"{name}: unknown length {table['length']!r}: choose {one_of(LENGTHS)}")
@@ -505,7 +548,11 @@ def _length(name: str, table: dict[str, Any]) -> str:
 
 
 def _check_reaches(model: Model) -> None:
-    """Raises InputError if `reaches` lists anything but names of formulas, or stands where TLC stops early."""
+    """Raises InputError if a model's key `reaches` is invalid.
+
+    Each entry must name a formula that ends with `Inv` or `Step`. The model must also be expected to hold, because TLC
+    stops at a violation, possibly before it has reached the listed cases.
+    """
     for name in model.reaches:
         if not isinstance(name, str) or kind_of(name) is None:
             raise InputError(f"{model.name}: {name!r} in `reaches` must end with Inv or Step")

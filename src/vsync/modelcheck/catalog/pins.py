@@ -1,7 +1,7 @@
-"""Pins the state count and the depth of a model after a run.
+"""Pins the state count and the depth of a model: stores them as the values that later runs must reproduce.
 
-Pinned counts must be the same in every later run, so they change only on request. They go into the directory's
-`results.toml`. If there is none, or if the table of a model has `states` or `depth` itself, they go into that table.
+Pinned counts change only on request. They go into the directory's `results.toml`. They go into the model's table
+instead if there is no such file, or if the table already has `states` or `depth`.
 """
 
 from collections.abc import Sequence
@@ -16,11 +16,15 @@ from vsync.modelcheck.tlc.tlc import TlcVerdict
 
 
 def update_pins(results: Sequence[ModelResult]) -> tuple[str, ...]:
-    """Pins the states and depth of each result, and returns the models whose counts changed.
+    """Stores each result's state count and depth as the expected values, and returns the names of the changed models.
 
-    States and depth are pinned if the expected and actual verdict is "holds", the depth only after a run with one
-    worker. If a run with more workers changes the states, the depth is that of another model, and is removed. A pin
-    says if TLC's cache was on. Raises InputError if a file cannot be written.
+    Counts are stored only if both the expected and the actual verdict are "holds". The entry also says whether TLC's
+    cache was on.
+
+    The depth is reproducible only with one worker, so only such a run stores it. If a run with more workers changes the
+    state count, the stored depth is outdated, and is removed.
+
+    Raises InputError if a file cannot be written.
     """
     changed: list[str] = []
     for result in results:
@@ -31,7 +35,7 @@ def update_pins(results: Sequence[ModelResult]) -> tuple[str, ...]:
 
 
 def as_pinned(result: ModelResult) -> ModelResult:
-    """Returns the result as it stands after `update_pins`: its counts are then the expected ones."""
+    """Returns a copy of a result whose model expects the measured counts, as it will after `update_pins`."""
     if result.tlc is None or not result.model.pinned_in or result.model.kind == TWIN:
         return result
     pins = _pins(result)
@@ -42,7 +46,7 @@ def as_pinned(result: ModelResult) -> ModelResult:
 
 
 def _pins(result: ModelResult) -> dict[str, int | None]:
-    """Returns the measured keys with the values of the result."""
+    """Returns the keys to store for a result, such as `states` and `depth`. A value of None removes the stored key."""
     tlc, model = result.tlc, result.model
     if tlc is None:
         return {}

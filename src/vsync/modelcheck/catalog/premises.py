@@ -1,4 +1,4 @@
-r"""Reads `premises.toml`: the situations in which each guarantee has something to say.
+r"""Reads `premises.toml`: the situations that a model must reach so that a guarantee does not hold vacuously.
 
 Total order holds in any model with one message. So a model counts for a guarantee only if it reaches its premises.
 
@@ -6,7 +6,7 @@ Total order holds in any model with one message. So a model counts for a guarant
     guarantees.ExclusionInv = ["Lease"]         # the names of its premises
     premises.Lease = '\E x \in Asker : Holds(x)'  # about a state of the model; with a prime, about a step
 
-The table `default` has what a module's table leaves out. `"Module!Name"` applies only to models that run that module.
+The table `default` fills gaps in a module's table. A guarantee `"Module!Name"` applies only to models of `Module`.
 A premise without a formula is an operator of `HistoryPremises`, and must be true of an element of the set `histories`.
 
 Spec: `spec/checks/premises/`.
@@ -37,7 +37,10 @@ class _Table(msgspec.Struct, forbid_unknown_fields=True):
 
 
 class Premises:
-    """The premises that are stated in some folders. Raises InputError if a file is not as described above."""
+    """The contents of the `premises.toml` and `steps.toml` files in some folders.
+
+    Raises InputError if a file is malformed.
+    """
 
     def __init__(self, folders: Sequence[Path]) -> None:
         self._tables: dict[str, _Table] = defaultdict(_Table)
@@ -54,9 +57,10 @@ class Premises:
                 merged.histories = table.histories or merged.histories
 
     def of(self, checks: str, module: str, listed: Listed, model: str = "") -> tuple[Premise, ...]:
-        """Returns the premises of the `listed` formulas, for a model that runs `module` to check `checks`.
+        """Returns the premises of the guarantees that a model checks, followed by the steps that the model must take.
 
-        The steps that the `model` of this name claims follow them.
+        `checks` names the module under test, and `module` the module that TLC runs. `listed` has the invariants and
+        properties of the model's configuration. `model` is the model's name, under which `steps.toml` lists its steps.
         """
         stated = self._tables[_DEFAULT].guarantees | self._tables[checks].guarantees
         needed_by: dict[str, list[str]] = defaultdict(list)
@@ -70,9 +74,9 @@ class Premises:
         return (*premises, *self._steps.get(model, ()))
 
     def refuse_unused(self, models: Sequence[tuple[str, Listed]]) -> None:
-        """Raises InputError if a guarantee has premises, but none of these models lists it.
+        """Raises InputError if `premises.toml` has premises for a guarantee that none of the models checks.
 
-        Each model is given by the module that it checks, and by what it lists.
+        Each element of `models` has the name of a model's module under test, and the model's invariants and properties.
         """
         for module, table in self._tables.items():
             own = [each for checks, each in models if module in (checks, _DEFAULT)]
@@ -84,7 +88,9 @@ class Premises:
                 )
 
     def refuse_unknown_models(self, models: Collection[str]) -> None:
-        """Raises InputError if steps are claimed for any other model, since nothing would watch for them."""
+        """Raises InputError if `steps.toml` names a model that is not in `models`, since nothing would check its
+        steps.
+        """
         for name in self._steps:
             if name not in models:
                 raise InputError(f"steps.toml has steps for {name}, but there is no such model: correct the name")

@@ -9,9 +9,9 @@
     [kills]       # how many mutants of each definition the model has killed
     MCFlushEarly = { "Flush!Advance" = 1, "Flush!Forwarded" = 2 }
 
-A planted bug counts as a mutant too, which its twin kills. After an edit, the mutants of the edited definitions count
-most: an edit of `Flush!Forwarded` is best refuted by the models that have refuted other edits of it, even if these are
-models of `Gbcast`. The ranking only decides what runs first. No verdict depends on it.
+A planted bug counts as a mutant that is killed by its twin (the same model without the bug).
+After an edit, the mutants of the edited definitions count most. A mistake in `Flush!Forwarded` is most likely found by
+the models that have killed its mutants, even those of `Gbcast`. The ranking decides what runs first, never a verdict.
 
 Spec: `spec/ranking.toml`.
 """
@@ -43,17 +43,23 @@ Edits = Mapping[str, Collection[str]]
 """The edited modules, each with the names of its edited definitions."""
 
 PLANTED: Final = 2
-"""How many mechanical mutants a planted bug is worth. It is a mistake that people make, and fewer models notice it."""
+"""The weight of a planted bug, relative to a generated mutant.
+
+A planted bug weighs more because it is a mistake that people make, and fewer models notice it.
+"""
 GENERAL: Final = 6
-"""How many are credited to models that aim at no known mistake: theorems, `spans`, random runs against a service."""
+"""The number of kills that is credited to a general-purpose model, which aims at no known mistake.
+
+These are the models of theorems, the models with the key `spans`, and random runs that check a refinement.
+"""
 SAME_MODULE: Final = 8
 SAME_DEFINITION: Final = 60
-"""How many times a mutant counts if it is in an edited module, and if it is in an edited definition."""
+"""The factors by which a kill is multiplied if the mutant is in an edited module, or in an edited definition."""
 
 _START_SECONDS: Final = 2.0
 _STATE_SECONDS: Final = 0.0015
 _STEP_SECONDS: Final = 0.004
-"""In a random run, TLC computes several successors for each step."""
+"""The estimated time of one step of a random run. TLC computes several successors for each step."""
 _LIMITS: Final = {"brief": (_START_SECONDS, 15.0), "medium": (15.0, 240.0), "long": (60.0, math.inf)}
 _HEADER: Final = f"""\
 # Generated: the seconds by `vsync models --pin`, the kills by `python -m vsync_dev.mutants.kills`. Do not edit.
@@ -71,13 +77,13 @@ class Record(msgspec.Struct, kw_only=True):
 
 
 def find_record(directory: Path) -> Path | None:
-    """Returns the `ranking.toml` that serves a directory, if any."""
+    """Returns the `ranking.toml` beside the `results.toml` that applies to a directory, or None if there is none."""
     results = find_results(directory)
     return results.with_name(FILE) if results and results.with_name(FILE).is_file() else None
 
 
 def read_record(path: Path) -> Record:
-    """Returns the content of the file. Raises InputError if it is damaged or too new."""
+    """Reads a `ranking.toml`. Raises InputError if the file is damaged or too new."""
     try:
         content = parse_toml(read_text(path, strict=True))
         if not content or (content.get("format"), content.get("version")) == (FORMAT, VERSION):
@@ -88,7 +94,7 @@ def read_record(path: Path) -> Record:
 
 
 def write_record(path: Path, record: Record) -> None:
-    """Replaces the content of the file. Each model has a line of its own, so that changes can be merged."""
+    """Writes a `ranking.toml`. Each model has a line of its own, so that git can merge changes."""
     lines = [_HEADER, "[seconds]"]
     lines += [f"{_key(name)} = {seconds:.1f}" for name, seconds in sorted(record.seconds.items())]
     lines += ["", "[kills]"]
@@ -111,7 +117,7 @@ def record_seconds(directory: Path, result: ModelResult) -> None:
 
 
 class Ranking:
-    """What each of some models costs, and what it finds."""
+    """Orders models by how likely they are to find a mistake, relative to the time that they take."""
 
     def __init__(self, record: Record, models: Sequence[Model]) -> None:
         self.record = record
@@ -133,23 +139,29 @@ class Ranking:
         self._rates = {sort: median(each) for sort, each in rates.items()}
 
     def seconds(self, model: Model) -> float:
-        """Returns a model's recorded time; without one, an estimate from its size and from the times of its like."""
+        """Returns the processor time that a model takes, in seconds.
+
+        If no time is recorded, it is estimated from the model's size and the recorded times of similar models.
+        """
         if self.record.seconds.get(model.name, 0) > 0:
             return self.record.seconds[model.name]
         least, most = _LIMITS[model.length]
-        if model.verdict == "holds" and not _size(model):  # a twin explores all that its bug ends early
+        if model.verdict == "holds" and not _size(model):  # e.g. a twin, which unlike its bug explores every state
             return max(least * 2, 30.0)
         rate = self._rates.get(_sort(model), _STEP_SECONDS if model.random else _STATE_SECONDS)
         estimate = _START_SECONDS + _size(model) * rate
         return min(most, max(least, estimate))
 
     def kills(self, model: Model, module: str) -> int:
-        """Returns how many mechanical mutants of a module the model has killed."""
+        """Returns how many generated mutants of a module the model has killed. Planted bugs are not counted."""
         kills = self.record.kills.get(model.name, {})
         return sum(count for name, count in kills.items() if name.startswith(f"{module}!"))
 
     def in_order(self, models: Iterable[Model], edits: Edits) -> list[Model]:
-        """Returns the models, the best first. Those that must be violated refute no edit, and so come last."""
+        """Sorts models by how likely they are to find a mistake in the edited definitions per second, the best first.
+
+        Models that are expected to be violated come last, because they cannot show that an edit is wrong.
+        """
 
         def rank(model: Model) -> tuple[bool, float, float]:
             seconds = self.seconds(model)
@@ -163,7 +175,8 @@ class Ranking:
         worth = 0
         for name, count in self._kills[model.name].items():
             module, _, definition = name.partition("!")
-            # A planted bug may be in any module below the one that it checks, so only its definition is compared.
+            # A planted bug may be in any module that the module under test uses, so we compare only the definition's
+            # name.
             if definition and any(definition in each for each in edits.values()):
                 worth += count * SAME_DEFINITION
             elif model.kind == TWIN:
@@ -180,7 +193,10 @@ def _size(model: Model) -> int:
 
 
 def _sort(model: Model) -> tuple[str, bool, bool]:
-    """What models with a similar time for each state have in common. Brief ones run without the optimizing compiler."""
+    """Returns a key that groups models which take a similar time per state, for estimating unrecorded times.
+
+    Brief models form separate groups, because they run without the JVM's optimizing compiler.
+    """
     return model.checks, model.random is not None, model.brief
 
 

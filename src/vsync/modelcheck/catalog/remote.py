@@ -45,7 +45,10 @@ def run_on_cluster(
     watches: bool = False,
     until_refuted: bool = False,
 ) -> list[ModelResult]:
-    """Like `run_models`, on the workers of the Dask scheduler at this address. Raises EngineError if all are lost."""
+    """Checks models like `run_models`, but on the workers of a Dask cluster.
+
+    `scheduler` is the address of the Dask scheduler. Raises EngineError if all workers are lost.
+    """
     models = [model.with_snapshot() for model in models]
     digests = model_digests(models, library)
     tasks = [_task(model, digests[model.name], library, watches) for model in models]
@@ -81,7 +84,10 @@ def _task(model: Model, digest: str, library: Sequence[Path], watches: bool) -> 
 
 
 def _check(task: _Task) -> ModelResult:
-    """Runs on a worker. The result names the user's files, not the worker's copies."""
+    """Checks one model on a Dask worker, in a temporary folder with copies of its modules.
+
+    The result names the user's original files, and not the copies.
+    """
     with scratch_directory("vsync-task-") as folder:
         with disk_needed():
             for path, text in task.texts.items():
@@ -98,6 +104,10 @@ def _check(task: _Task) -> ModelResult:
 
 
 def _stop_if_cancelled(_: ModelEvent) -> None:
-    """TLC reports its progress once a minute, so a model that nobody waits for ends within that time."""
+    """Stops TLC, by raising EngineStopped, if the Dask task has been cancelled.
+
+    This is called for each event of a model. TLC reports its progress once a minute, so a cancelled check ends within a
+    minute.
+    """
     if cluster.is_cancelled():
         raise EngineStopped("the check was cancelled")

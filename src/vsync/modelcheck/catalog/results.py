@@ -15,10 +15,10 @@
     [apalache]    # Apalache: its verdict, its version, and a digest of what it was asked
     APProveFlush = { verdict = "holds", apalache = "0.62.1", digest = "0123456789abcdef" }
 
-A result that says less than usual has a further key: `pinned_with_tlc_cache` if TLC's cache was on, and `assumed` with
+A weaker result than usual has a further key: `pinned_with_tlc_cache` if TLC's cache was on, and `assumed` with
 the `start` that Apalache could not check.
 
-The file serves its directory and all folders below it. A directory of your own gets one if you create it empty. Each
+The file covers its directory and all folders below it. A directory of your own gets one if you create it empty. Each
 model has one line, and the lines are sorted, so that changes of different models can be merged.
 
 Spec: `spec/results.toml`.
@@ -44,7 +44,7 @@ PREMISES: Final = "premises"
 APALACHE: Final = "apalache"
 DEFERRED: Final = "deferred"
 WITH_CACHE: Final = "pinned_with_tlc_cache"
-"""The key that marks a result that rests on TLC's cache, here or beside the counts in a model's table."""
+"""The key which says that a result was obtained with TLC's cache on. It may also occur in a model's table."""
 
 Entry = dict[str, int | str]
 
@@ -63,7 +63,10 @@ version = {VERSION}
 
 
 def find_results(directory: Path) -> Path | None:
-    """Returns the `results.toml` that serves a directory, if any. Another program's file of that name is ignored."""
+    """Returns the nearest `results.toml` in a directory or above it, or None if there is none.
+
+    Another program's file of that name is ignored.
+    """
     for folder in (directory, *directory.resolve().parents):
         try:
             text = read_text(folder / FILE)
@@ -75,9 +78,9 @@ def find_results(directory: Path) -> Path | None:
 
 
 def texts_before_edits(directory: Path) -> dict[Path, str]:
-    """Returns the modules of a checkout that have changed since its record was last committed, as they were then.
+    """Returns the old text of each TLA+ module that has been edited since `results.toml` was last committed to git.
 
-    Outside a checkout, or without git, there are none.
+    The keys are the modules' paths. The result is empty outside a git checkout, and if git is not installed.
     """
 
     def git(*arguments: str) -> str:
@@ -92,12 +95,15 @@ def texts_before_edits(directory: Path) -> dict[Path, str]:
 
 
 def is_results(path: Path) -> bool:
-    """Whether a file that takes results is the generated one, and not a written list of models."""
+    """Returns whether a file with pinned counts is a generated `results.toml`, as opposed to a `models.toml`."""
     return path.name == FILE
 
 
 def read_results(path: Path) -> dict[str, dict[str, Entry]]:
-    """Returns the entries of each section. Raises InputError if the file is damaged or too new."""
+    """Reads a `results.toml`, and returns its entries by section and model name.
+
+    Raises InputError if the file is damaged or too new.
+    """
     remedy = "restore it, or empty it and run `vsync models --changed --pin`"
     try:
         content = _parsed(read_text(path, strict=True))
@@ -116,13 +122,17 @@ def read_results(path: Path) -> dict[str, dict[str, Entry]]:
 
 
 def create_results(path: Path, digests: Mapping[str, str]) -> None:
-    """Writes a new file with the digests of these models."""
+    """Writes a new `results.toml` that has only digests. `digests` maps model names to digests."""
     entries: dict[str, Entry] = {name: {"digest": digest} for name, digest in digests.items()}
     replace_file(path, _HEADER + _text(MODELS, entries))
 
 
 def update_results(path: Path, section: str, entries: Mapping[str, Mapping[str, int | str | None] | None]) -> list[str]:
-    """Sets keys in the entries of a section, and returns which entries changed. None removes a key, or an entry."""
+    """Updates entries in one section of a `results.toml`, and returns the names of the models whose entries changed.
+
+    `entries` maps each model's name to the keys to set. None in place of a value removes that key, and None in place of
+    all keys removes the model's entry.
+    """
     sections = read_results(path)
     changed = []
     for name, keys in entries.items():
@@ -138,7 +148,7 @@ def update_results(path: Path, section: str, entries: Mapping[str, Mapping[str, 
 
 @lru_cache(maxsize=1)
 def _parsed(text: str) -> Mapping[str, Any]:
-    """Returns the tables of a text. They are cached, because `--pin` reads the file three times for each model."""
+    """Parses TOML text. The result is cached, because `--pin` reads the file three times for each model."""
     return parse_toml(text)
 
 

@@ -1,4 +1,4 @@
-"""Keeps the user's own results, so that a long check can continue after it was interrupted.
+"""Saves the user's own results, so that a long check can continue after it was interrupted.
 
 Each result is one JSON file in the user's state directory, written as soon as its model has finished. The file's name
 is a digest of the model's text and of all that is expected of it. So after an edit, the affected models simply have no
@@ -38,7 +38,7 @@ class _Saved(msgspec.Struct, kw_only=True):
 
 
 class OwnResults:
-    """The user's results for some models, as these are now."""
+    """Saves and loads the results of the user's own checks, for some models in their present form."""
 
     def __init__(self, models: Sequence[Model], library: Sequence[Path]) -> None:
         state = os.environ.get("XDG_STATE_HOME") or os.path.expanduser("~/.local/state")
@@ -47,13 +47,13 @@ class OwnResults:
         self._digests = self._digests_of(models)
 
     def earlier(self, model: Model) -> ModelResult | None:
-        """Returns the saved result of a model. A file that cannot be read is no result."""
+        """Returns the saved result of a model, or None if there is none or its file cannot be read."""
         try:
             saved = msgspec.json.decode(self._file(model).read_bytes(), type=_Saved)
         except (OSError, msgspec.MsgspecError):
             return None
         modules = modules_of(model, self._library)
-        tlc = with_warnings_on(modules, model, saved.tlc)  # an edit of a comment keeps the digest
+        tlc = with_warnings_on(modules, model, saved.tlc)  # comments may have changed, despite the same digest
         files = tuple(module.path.resolve() for module in modules)
         return ModelResult(
             model=model.with_snapshot(),
@@ -67,7 +67,10 @@ class OwnResults:
         )
 
     def save(self, result: ModelResult) -> None:
-        """Saves a result that has a verdict. Raises EngineError if it cannot be written."""
+        """Saves a result for later commands. Raises EngineError if the file cannot be written.
+
+        Nothing is saved if TLC gave no verdict, or if the model has been edited since this object was created.
+        """
         if result.tlc is None or not result.has_verdict or self._was_edited(result.model):
             return
         saved = _Saved(

@@ -33,18 +33,22 @@ from vsync.modelcheck.tlc.shared_jvm import SharedJvm, can_share
 from vsync.modelcheck.tlc.tlc import Progress, TlcResult, TlcVerdict, find_jar, find_java, run_tlc, sany
 
 SHARING_MIN = 4
-"""Fewer models than this do not repay the slower start of a shared JVM."""
+"""The least number of suitable models for which a shared JVM is used. With fewer, its slower start does not pay."""
 
 
 @attrs.frozen(kw_only=True)
 class ModelResult:
-    """The result of a model.
+    """The result of checking one model, compared with what the model expects.
 
-    `reasons` lists the differences from what is expected. `tlc` is None if TLC failed. `distributed` says whether TLC's
-    distributed mode checked it. `missed` has the premises that the model claims, and that the run did not reach. If it
-    is known to reach all, by this run or by the record, `witnessed` is their digest. `never_reached` has the words for
-    the basic events, such as "a view change", that did not occur; it is None if none was watched. `resumed` says
-    that the result is from an earlier command of the user.
+    Attributes:
+        tlc: What TLC has reported, or None if TLC failed.
+        reasons: A message for each difference from the expected result.
+        distributed: Whether TLC's distributed mode checked the model.
+        missed: The premises that the model must reach, but that this run did not reach.
+        witnessed: The digest from `premise_digests`, if this run or a recorded one has reached all those premises.
+        never_reached: A phrase, such as "a view change", for each basic event that did not occur. It is None if no
+            events were watched.
+        resumed: Whether the result was saved by an earlier command of the user.
     """
 
     model: Model
@@ -68,9 +72,10 @@ class ModelResult:
 
     @property
     def refutes(self) -> bool:
-        """Whether a formula that should hold is violated. Another number of states refutes nothing.
+        """Whether TLC has found a violation of a formula that should hold. A changed state count alone does not count.
 
-        A model of the kind "reached" has no bug, so all its formulas should hold, except the one that denies its case.
+        A model of the kind "reached" violates one formula on purpose, to show that a situation can occur. Such a model
+        has no planted bug, so all its other formulas should hold.
         """
         if self.tlc is None or not self.tlc.verdict.violated:
             return False
@@ -85,19 +90,19 @@ class ModelResult:
 
     @property
     def has_new_counts(self) -> bool:
-        """Whether the result differs from the expected one only in its counts, as is usual after an edit."""
+        """Whether only the state count or the depth differs from the expected result, as is usual after an edit."""
         if self.tlc is None or self.tlc.verdict is not TlcVerdict.HOLDS:
             return False
         return bool(self.reasons) and self.reasons == _count_differences(self.model, self.tlc)
 
     @property
     def is_wrong(self) -> bool:
-        """Whether the result differs from the expected one in more than its counts."""
+        """Whether the result differs from the expected one in more than its state count and depth."""
         return not self.as_expected and not self.has_new_counts
 
     @property
     def warnings(self) -> tuple[str, ...]:
-        """What may be a mistake in the model, whatever its verdict."""
+        """Messages about possible mistakes in the model, which are reported whatever the verdict is."""
         return self.tlc.warnings if self.tlc else ()
 
     @property
@@ -112,7 +117,10 @@ class ModelResult:
 
     @property
     def pinned(self) -> bool:
-        """Whether the states are pinned, if they can be. A missing depth is not worth a run with one worker."""
+        """False if the model should have a stored state count to compare with, but has none. Otherwise True.
+
+        A missing depth is tolerated, because measuring the depth would need a slow run with one worker.
+        """
         model = self.model
         has_counts = model.verdict == "holds" and model.random is None and model.kind != TWIN
         return not has_counts or model.states is not None
@@ -120,7 +128,7 @@ class ModelResult:
 
 @attrs.frozen(kw_only=True)
 class ModelStarted:
-    """TLC has started to check a model."""
+    """An event of `run_models`: TLC has started to check a model."""
 
     model: Model
     workers: int
@@ -128,7 +136,7 @@ class ModelStarted:
 
 @attrs.frozen(kw_only=True)
 class ModelProgressed:
-    """TLC reports its progress with a model."""
+    """An event of `run_models`: TLC has reported its progress with a model."""
 
     model: Model
     progress: Progress
@@ -136,7 +144,7 @@ class ModelProgressed:
 
 @attrs.frozen(kw_only=True)
 class ModelFinished:
-    """TLC has finished a model."""
+    """An event of `run_models`: the check of a model has ended."""
 
     result: ModelResult
 
@@ -157,15 +165,24 @@ def run_models(
 ) -> list[ModelResult]:
     """Checks the models with TLC, several at a time, and returns the results in the order of the models.
 
-    The models start in that order. `cores` is the number of cores to use, all if None. `on_event` is called with each
-    event, from any thread but never from two at once. `library` names folders to search after a model's own. With
-    `distributed`, models that TLC's distributed mode can check run in it, one after the other. With `watches`, the
-    results of the others say which basic events they never reach. If TLC fails on a model, its result has the reason.
-    On Ctrl-C and SIGTERM, every TLC is ended before this returns. Raises EngineError if TLC is missing.
+    The models also start in that order. If TLC fails on a model, the model's result has the reason. On Ctrl-C and
+    SIGTERM, every TLC is ended before this returns. Raises EngineError if TLC is missing.
 
-    With `for_stories`, each model has a JVM of its own. In a shared one, `CHOOSE` depends on the earlier models, so the
-    evaluator of a story would choose otherwise. With `until_refuted`, the check ends as soon as a model that should
-    hold is violated, and the unfinished models have no result.
+    Args:
+        models: The models to check.
+        cores: The number of cores to use, or None for all.
+        on_event: Called when a model starts, makes progress or finishes. It is called from any thread, but never from
+            two at once.
+        library: Folders in which to look for modules, after a model's own folders.
+        distributed: Whether to use TLC's distributed mode for the models that it can check. Those models run one after
+            the other.
+        watches: Whether each result should say if a view change, a delivery or a crash never occurred. Distributed runs
+            cannot report that.
+        for_stories: Whether to give each model a JVM of its own, so that its counterexample can be explained
+            afterwards. In a shared JVM, `CHOOSE` depends on the earlier models, so a later evaluation of the
+            counterexample would choose differently.
+        until_refuted: Whether to stop as soon as a formula that should hold is violated. The unfinished models are then
+            missing from the results.
     """
     find_java()
     find_jar()
@@ -201,9 +218,10 @@ def modules_of(model: Model, library: Sequence[Path]) -> list[Module]:
 
 
 def refuse_ignored_constants(model: Model, library: Sequence[Path]) -> None:
-    """Raises InputError if TLC would check a model, but ignore a constant of its configuration.
+    """Raises InputError if a model's configuration sets a constant that TLC would silently ignore.
 
-    In a module that does not parse, or that uses a missing one, a constant may only seem unknown. TLC says why then.
+    Nothing is raised if the model's module does not parse, or uses a missing module. The constant may then only seem
+    unknown, and TLC will report the real problem.
     """
     try:
         refuse_unknown_constants(model, library)
@@ -213,7 +231,11 @@ def refuse_ignored_constants(model: Model, library: Sequence[Path]) -> None:
 
 
 def refuse_other_text(tlc: TlcResult, modules: Sequence[Module]) -> None:
-    """Raises InputError unless TLC has read the files of these modules, and they are still as before the run."""
+    """Raises InputError if TLC may have checked a different text than that of `modules`, which were read before the
+    run.
+
+    That happens if a file was edited during the run, or if TLC found a different file with the same name.
+    """
     parsed = {path.name: path for path in tlc.files}
     for module in modules:
         path = parsed.get(module.path.name, module.path)
@@ -226,7 +248,10 @@ def refuse_other_text(tlc: TlcResult, modules: Sequence[Module]) -> None:
 
 
 def refuse_empty(model: Model, tlc: TlcResult) -> None:
-    """Raises InputError if a model holds only because it has no state. One that checks only assumptions needs none."""
+    """Raises InputError if a model holds only because it has no initial state.
+
+    A model that checks only ASSUME statements needs no states, and is accepted.
+    """
     needs_states = model.configuration.sections.keys() & {"SPECIFICATION", "INIT", "INVARIANTS", "PROPERTIES"}
     if tlc.verdict is TlcVerdict.HOLDS and tlc.distinct == 0 and needs_states:
         raise InputError(
@@ -235,7 +260,11 @@ def refuse_empty(model: Model, tlc: TlcResult) -> None:
 
 
 def own_among(models: Sequence[Model]) -> list[Model]:
-    """Returns the user's own models: named by their files, or with a module, configuration or constant of theirs."""
+    """Returns the models that the user has written or changed, as opposed to unchanged bundled models.
+
+    A model is the user's if it was given as a file, if its module or configuration is new or edited, or if the command
+    line overrides its constants or random runs.
+    """
     written = set(edited({path for model in models for path in (model.module, model.configured_in)}))
     return [
         model
@@ -245,14 +274,18 @@ def own_among(models: Sequence[Model]) -> list[Model]:
 
 
 def with_warnings_on(modules: Sequence[Module], model: Model, tlc: TlcResult) -> TlcResult:
-    """Returns a result with the warnings about the parts of its modules, and the values, that TLC does not look at."""
+    """Returns a copy of TLC's result with added warnings about possible mistakes that TLC itself does not report.
+
+    The warnings are about values that are drawn at random, a theorem number that may be miscounted, and an outdated
+    translation of PlusCal.
+    """
     tlc = with_draws(tlc, modules, model.configuration)
     warnings = (*tlc.warnings, *numbering_warnings(model, modules), *stale_translations(modules))
     return attrs.evolve(tlc, warnings=tuple(dict.fromkeys(warnings)))
 
 
 def differences_from(model: Model, tlc: TlcResult) -> tuple[str, ...]:
-    """Returns how `tlc` differs from what `model` expects; empty if it does not."""
+    """Returns a message for each way in which TLC's result differs from the result that the model expects."""
     if tlc.verdict is TlcVerdict.UNDECIDED:
         return (tlc.message,)
     if model.verdict == "violated":
@@ -295,7 +328,7 @@ def _violation_differences(model: Model, tlc: TlcResult) -> tuple[str, ...]:
 
 
 def _missed(premises: Sequence[Premise], tlc: TlcResult) -> tuple[Premise, ...]:
-    """Returns the premises that a run has not reached, although it went on to its end."""
+    """Returns the premises that a complete run of TLC has not reached. The result is empty unless the model holds."""
     reached = set(reached_in(tlc.printed))
     return tuple(each for each in premises if tlc.verdict is TlcVerdict.HOLDS and each.label not in reached)
 
@@ -310,12 +343,19 @@ def _vacuity(premise: Premise) -> str:
 
 
 def _has_reached(model: Model, library: Sequence[Path]) -> bool:
-    """Whether a model has no cases under `reaches`, or the record shows that its present text reaches them."""
+    """Returns whether a model is already known to reach all the situations that it lists under `reaches`.
+
+    That is so if the model lists none, or if its present text has a recorded result.
+    """
     return not model.reaches or model.recorded == model_digests([model], library)[model.name]
 
 
 def _can_be_confirmed(model: Model) -> bool:
-    """Whether a model suits a shared JVM, and its result is known exactly."""
+    """Returns whether a model may be tried in a shared JVM, which is trusted only to confirm an expected result.
+
+    The model must be brief and need no special JVM. Its expected result must be known exactly: either a violation, or
+    both the state count and the depth.
+    """
     is_known = model.verdict == "violated" or None not in (model.states, model.depth)
     has_usual_jvm = model.brief and model.heap_mb == HEAP_MB
     return is_known and has_usual_jvm and model.kind != "liveness" and not model.random
@@ -377,7 +417,7 @@ class _Runner:
             refuse_other_theorem(model, {module.path.stem: module for module in modules})
         digest = premise_digests([model], library).get(model.name)
         due = () if digest == model.witnessed else model.claimed
-        # a distributed run has no watches, so it cannot show what is reached
+        # A distributed run cannot report which premises and cases it reaches.
         distributed = distributed and not due and _has_reached(model, library)
         is_watched = self.watches and model.verdict == "holds" and not distributed
         events = basic_events(model, library) if is_watched else ()
@@ -417,11 +457,15 @@ class _Runner:
     def _confirm(
         self, model: Model, library: Sequence[Path], premises: Sequence[Premise], events: Sequence[Premise]
     ) -> TlcResult | None:
-        """Returns the result of a run in this thread's shared JVM, if it is the expected one."""
+        """Tries to confirm a model's expected result in this thread's shared JVM, which saves starting a new JVM.
+
+        Returns TLC's result if it is the expected one. Returns None if the model does not suit a shared JVM, or gave
+        any other result. The caller then checks the model in a JVM of its own.
+        """
         if not (self.shares and _can_be_confirmed(model)):
             return None
         if model.verdict == "holds" and model.recorded not in (None, model_digests([model], library)[model.name]):
-            return None  # after an edit the counts mostly differ, and it would run twice
+            return None  # after an edit the counts usually differ, so the model would have to run twice
         jvm = self.jvms.setdefault(threading.get_ident(), SharedJvm())
         check = partial(run_tlc, deadlock=model.deadlock, library=library, reaches=model.reaches, stop=self.stop)
         try:

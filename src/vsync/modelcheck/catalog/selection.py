@@ -1,11 +1,12 @@
-"""Chooses which models to check when there is no time for all, and finds those that an edit affects.
+"""Chooses which models to check when there is no time for all, and finds the models that an edit affects.
 
-A selection is the best of the `ranking` that fits a budget. The budget is spent in recorded seconds and not by the
-clock, so the same text gets the same models on a slow host as on a fast one. A directory that has no record of kills
-gets the models that its tables mark with `verify` or as quick.
+A selection takes the best models of the `ranking` that fit into a time budget. The budget is spent in recorded seconds
+and not by the clock, so the same text gets the same models on a slow host as on a fast one. In a directory without a
+record of killed mutants, we take the models whose tables have `verify = true` or the tier "quick".
 
-The ranking knows only past mistakes. If no mutant has needed two joiners at once, it would never choose such a model,
-although the module claims that case. So the models with the key `spans` get their part of the budget first.
+The ranking knows only past mistakes. Suppose that a module claims to handle two joiners at once, but no mutant has
+needed that case. The ranking would never choose a model with two joiners. So a model that covers such a claim has the
+key `spans`, and these models get their part of the budget first.
 """
 
 from collections.abc import Collection, Iterable, Sequence
@@ -30,7 +31,7 @@ SAMPLE_SECONDS: Final = 85
 
 
 class Selection:
-    """The choices among `known`, the models of a directory."""
+    """Chooses which of a directory's models to check. `known` has all the models of the directory."""
 
     def __init__(self, directory: Path, known: Sequence[Model]) -> None:
         self._known = known
@@ -43,9 +44,10 @@ class Selection:
 
     @cached_property
     def affected(self) -> list[Model]:
-        """The models, with twins, whose text is not that of their recorded result. Empty without a record.
+        """The models, including twins, that have been edited since their result was recorded in `results.toml`.
 
-        A model whose check has been deferred for its present text is not among them, but among `deferred`.
+        The list is empty if there is no such file. A model whose check has been deferred in its present form is in
+        `deferred` instead.
         """
         return self.among(self._all)
 
@@ -57,7 +59,7 @@ class Selection:
         return [model for model in self._differing(results.MODELS, listed) if model.name not in affected]
 
     def among(self, models: Sequence[Model]) -> list[Model]:
-        """Returns the affected ones among these models."""
+        """Returns the given models that have been edited since their result was recorded, and are not deferred."""
         if self._results is None:
             return []
         outdated = self._differing(results.MODELS, models)
@@ -68,7 +70,7 @@ class Selection:
 
     @cached_property
     def _digests(self) -> dict[str, dict[str, object]]:
-        """The digests by section and model, as they were before this check recorded anything."""
+        """The digests in `results.toml` by section and model name, as they were before this check recorded anything."""
         sections = results.read_results(self._results) if self._results else {}
         return {
             section: {name: entry.get("digest") for name, entry in sections.get(section, {}).items()}
@@ -77,7 +79,7 @@ class Selection:
 
     @cached_property
     def edits(self) -> ranking.Edits:
-        """How the modules that the author of a copy has edited differ from the bundled ones."""
+        """The definitions that the user has edited in a copy of the specification, by the name of their module."""
         edits = {}
         for path in files_below(self._copy, "*.tla") if self._copy else ():
             original = bundled_modules().get(path.stem)
@@ -86,12 +88,18 @@ class Selection:
         return {module: names for module, names in edits.items() if names}
 
     def in_order(self, models: Iterable[Model]) -> list[Model]:
-        """Returns the models by their rank, but the affected ones first."""
+        """Sorts models into the order in which to check them: first those that an edit affects, and otherwise by
+        rank.
+        """
         affected = {model.name for model in self.affected}
         return sorted(self.ranking.in_order(models, self.edits), key=lambda model: model.name not in affected)
 
     def to_verify(self, modules: Collection[str]) -> list[Model]:
-        """Returns the best affected models. Without an edit: the best of these modules, and a planted bug of each."""
+        """Returns the models that `vsync verify` should check within its time budget, the best first.
+
+        After an edit, these are the best-ranked models that the edit affects. Otherwise they are the best-ranked models
+        that check `modules`, together with planted bugs of those modules.
+        """
         marked = models_to_verify(self._known)
         if not self.ranking.record.kills:
             return self.in_order(marked)
@@ -104,9 +112,10 @@ class Selection:
         return self.in_order(self._within(SAMPLE_SECONDS, ranked, [*best.values(), *bugs]) or marked)
 
     def quick(self, names: Sequence[str]) -> list[Model]:
-        """Returns the quick models of the named modules, and the named models. Raises InputError for other names.
+        """Returns the models for a quick check of the named modules and models, or of everything if `names` is empty.
 
-        A module gets the same models whatever else is named.
+        A named model is always included. A named module contributes a selection of models that fits a time budget,
+        whatever else is named. Raises InputError for an unknown name.
         """
         tier = select(self._known, names, "quick")
         modules = {model.checks for model in self._known}.intersection(names)
@@ -120,10 +129,14 @@ class Selection:
         return self.ranking.in_order(chosen.values(), {**dict.fromkeys(modules, ()), **self.edits})
 
     def before_deferring(self) -> list[Model]:
-        """Returns the affected models that have to pass before the others may wait for a release, the best first.
+        """Returns the models that must pass after an edit, before the other affected models may wait for the next
+        release.
 
-        These are the quick ones, and those most likely to refute the edit. If the slow ones take little longer than
-        those, all are returned. So a second call defers none of the models that the first has chosen.
+        These are the affected models of the quick tier, and those most likely to find a mistake in the edit, the best
+        first.
+
+        If the slow affected models take at most twice the budget of a quick check, all affected models are returned. So
+        a second call defers none of the models that the first call has chosen.
         """
         slow = [model for model in self.affected if model.tier != "quick"]
         if sum(map(self.ranking.seconds, slow)) <= 2 * QUICK_SECONDS:
@@ -132,7 +145,11 @@ class Selection:
         return self.in_order(model for model in self.affected if model.tier == "quick" or model.name in likely)
 
     def _of_module(self, module: str) -> list[Model]:
-        """Returns the quick models of a module, with those of others that have killed its mutants or are affected."""
+        """Returns the models for a quick check of one module.
+
+        If an edit affects the module's models, these are the best affected models of any module. Otherwise they are
+        chosen from the module's quick models, and from all models that have killed mutants of the module.
+        """
         focus = {module: (), **self.edits}
         if own := [model for model in self.affected if model.checks == module]:
             brief = [model for model in own if self.ranking.seconds(model) <= QUICK_SECONDS / 3]
@@ -145,16 +162,25 @@ class Selection:
         return self._within(QUICK_SECONDS, [*spanning, *self._within(QUICK_SECONDS / 2, ranked), *bugs, *ranked])
 
     def _for_edit(self, edits: ranking.Edits, named: Sequence[Model] = ()) -> list[Model]:
-        """Returns the named models, those that span the claims of the edited modules, and the best affected ones."""
+        """Returns the models for a quick check of an edit, the best first.
+
+        The models in `named` are always included, and so are the edited modules' affected models with the key `spans`.
+        The rest of the time budget goes to the best-ranked models that the edit affects.
+        """
         ranked = self.ranking.in_order(self.affected, edits)
         spanning = [model for model in ranked if model.spans]
         own = [model for model in spanning if any(module.startswith(model.checks) for module in edits)]
-        # Without `own`, a module below them is edited, or the bundled one, which there is nothing to compare with.
+        # `own` is empty if the edit is in a module that these modules use. It is also empty if the bundled
+        # specification itself is edited, because there is then no original to compare with.
         first = own or self._within(QUICK_SECONDS / 2, spanning)
         return self.ranking.in_order(self._within(QUICK_SECONDS, ranked, [*named, *first]), edits)
 
     def _within(self, seconds: float, ranked: Sequence[Model], required: Sequence[Model] = ()) -> list[Model]:
-        """Returns the required models, and each of the ranked ones for which time is left; at least one."""
+        """Chooses models that fit into a budget of `seconds`.
+
+        All `required` models are chosen, even beyond the budget. The `ranked` models are then added in their order, as
+        far as they fit. If no model is required, the first ranked model is always chosen.
+        """
         chosen = {model.name: model for model in required or ranked[:1]}
         left = seconds - sum(map(self.ranking.seconds, chosen.values()))
         for model in ranked:

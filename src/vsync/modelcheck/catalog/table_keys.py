@@ -17,7 +17,7 @@ class TableKeys:
         types: The types that the value of each key may have.
         required: The keys that must be there, and must not be empty.
         choices: For some of the required keys, the only values that they may have.
-        checked_elsewhere: Further keys, whose values are not looked at here.
+        checked_elsewhere: Further allowed keys, whose values this class does not check.
     """
 
     types: Mapping[str, tuple[type, ...]]
@@ -48,7 +48,11 @@ class TableKeys:
             raise InputError(f"{name}: {key} is {value!r}, but must be above 0")
 
     def _similar_to(self, key: str) -> list[str]:
-        """Returns the key that was probably meant, or else all that are not sections of a configuration."""
+        """Returns the keys to suggest in place of an unknown key.
+
+        This is the closest known key. If none is close, it is all known keys except the sections of a TLC
+        configuration.
+        """
         known = [*self.types, *self.checked_elsewhere]
         sections = [each for each in known if each.isupper()]
         if similar := difflib.get_close_matches(key.upper(), sections, n=1, cutoff=0.8):

@@ -1,8 +1,9 @@
-"""Ties a model with `theorem = N` to the Nth unnamed THEOREM of the module that it checks.
+"""Makes sure that a model with `theorem = N` really checks the Nth unnamed THEOREM of its module under test.
 
 TLC ignores a THEOREM. Most models also replace the module's next-state relation by a bounded one of their own, so they
-would not notice a wrong step in the original. The model of a theorem explores the specification that the theorem
-names, and lists each conjunct of its conclusion. If the two no longer say the same, the model is not checked.
+would not notice a wrong step in the original. The model of a theorem explores the specification that the theorem names,
+and lists each conjunct of the theorem's conclusion. If the model and the theorem no longer agree, we report an error
+instead of checking the model.
 
 Spec: `spec/checks/theorems/`.
 """
@@ -17,7 +18,7 @@ from vsync.modelcheck.tla.tla_source import UNNAMED_THEOREM, Module, resolve
 
 _BRACKETED: Final = re.compile(r"[(\[{][^()\[\]{}]*[)\]}]|<<(?:(?!<<).)*?>>", re.DOTALL)
 _OPEN_ENDED: Final = re.compile(r"\\(?:AA?|EE?|forall|exists)\b|\b(?:IF|CASE|LET|CHOOSE)\b")
-"""What begins a formula that extends as far to the right as it can."""
+"""Matches a keyword, such as a quantifier or IF, whose formula extends as far to the right as possible."""
 _CONTINUED: Final = re.compile(r"\n\s*(?=/\\|\\/|\\l(?:and|or)\b|=>|~>)")
 """The line breaks before an infix operator. A theorem continues there, even after an empty line."""
 _WEAKER_THAN_AND: Final = re.compile(r"=>|~>|-\+->|\\/|\\(?:lor|equiv)\b")
@@ -29,7 +30,11 @@ def theorems_in(module: Module) -> list[str]:
 
 
 def refuse_other_theorem(model: Model, modules: Mapping[str, Module]) -> None:
-    """Raises InputError unless the model checks all that its theorem claims."""
+    """Raises InputError unless a model really checks the THEOREM that its key `theorem` refers to.
+
+    The model must explore the specification in the theorem's hypothesis, and list each conjunct of the conclusion as an
+    invariant or a property.
+    """
     theorems = theorems_in(modules[model.checks]) if model.checks in modules else []
     if not model.theorem or len(theorems) < model.theorem:
         raise InputError(
@@ -64,7 +69,10 @@ def refuse_other_theorem(model: Model, modules: Mapping[str, Module]) -> None:
 
 
 def numbering_warnings(model: Model, modules: Sequence[Module]) -> Iterator[str]:
-    """Yields a warning if an author who counts all theorems, also the named ones, would mean another one."""
+    """Yields a warning if a model's key `theorem` may refer to a different theorem than its author intended.
+
+    The key counts only unnamed theorems that are not indented. So we warn if any other theorem precedes the chosen one.
+    """
     if not model.theorem:
         return
     module = next(each for each in modules if each.path.stem == model.checks)
@@ -78,7 +86,10 @@ def numbering_warnings(model: Model, modules: Sequence[Module]) -> Iterator[str]
 
 
 def _conjuncts(formula: str) -> list[str]:
-    r"""Returns the normalized conjuncts of a formula. `A => B /\ C` has only one, so it does not show that C holds."""
+    r"""Splits a formula into its top-level conjuncts, and returns each in the form of `_normalized`.
+
+    An implication such as `A => B /\ C` is a single conjunct, because checking it does not show that C holds.
+    """
     if items := _bulleted(formula):
         return [conjunct for item in items for conjunct in _conjuncts(item)]
     outer = _OPEN_ENDED.split(_without_brackets(formula))[0]
@@ -92,7 +103,10 @@ def _conjuncts(formula: str) -> list[str]:
 
 
 def _bulleted(formula: str) -> list[str]:
-    """Returns the items of a formula that is one bulleted list of conjuncts, in their columns; otherwise none."""
+    """Splits a bulleted list of conjuncts into its items. Returns an empty list for any other formula.
+
+    Each item retains its indentation, because columns have a meaning in TLA+.
+    """
     lines = [line for line in formula.splitlines() if line.strip()]
     if not lines or not lines[0].lstrip().startswith("/\\"):
         return []

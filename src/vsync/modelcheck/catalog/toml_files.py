@@ -11,7 +11,7 @@ from vsync.files.whole_files import cannot_write, replacing
 
 
 def parse_toml(text: str) -> dict[str, Any]:
-    """Returns the content of a text. Raises ValueError if it cannot be read as TOML."""
+    """Parses TOML text. Raises ValueError if the text is not valid TOML, or nests too deeply."""
     try:
         return tomllib.loads(text)
     except RecursionError:
@@ -33,9 +33,9 @@ def tables_in(path: Path) -> dict[str, dict[str, Any]]:
 
 
 def update_tables(path: Path, tables: Mapping[str, Mapping[str, int | str | None]]) -> list[str]:
-    """Sets keys in the tables of a written file, and returns which tables changed. None removes a key.
+    """Sets keys in the tables of a TOML file that people edit, and returns the names of the tables that changed.
 
-    Comments, order and layout stay as they are. Tables that the file lacks are added.
+    A value of None removes the key. Comments, order and layout stay as they are. Tables that the file lacks are added.
     """
     import tomlkit  # a command that only reads starts sooner without it
 
@@ -56,7 +56,11 @@ def update_tables(path: Path, tables: Mapping[str, Mapping[str, int | str | None
 
 
 def _set_above_comments(table: Any, key: str, value: int | str) -> None:
-    """Sets a key. For tomlkit, the comment above the next table ends this one, and a new key would follow it."""
+    """Sets a key in a tomlkit table, and puts a new key before any comments at the table's end.
+
+    tomlkit treats the comment above the next table as the end of this table. A new key would otherwise land between
+    that comment and the table that it describes.
+    """
     from tomlkit.items import Comment, Table, Whitespace
 
     body = table.value.body if isinstance(table, Table) and key not in table else []

@@ -3,8 +3,8 @@
 A planted bug that is found shows that a property can fail at some bounds. Only the twin shows that the specification
 itself is right at these bounds, and that a real mistake of that kind would be noticed.
 
-Some twins are stored: a model that holds, checks the violated property, and has the same configuration but for
-replacements of definitions. It is then the `base` of the bug. Otherwise the table of the bug says how to get the twin
+Sometimes the bug's `base` serves as its twin. The base must then hold, check the violated property, and differ from the
+bug's configuration only in replacements of definitions. Otherwise the table of the bug says how to get the twin
 from its own configuration:
 
     fix = { "Later <- TheEarlier" = "" }                               # leave this out
@@ -30,7 +30,10 @@ SUFFIX: Final = "_Twin"
 
 
 def fixed(bug: Model) -> str:
-    """Returns the configuration of a planted bug with its `fix` applied. Raises InputError if that does not apply."""
+    """Returns the text of a planted bug's configuration with the bug removed, by the replacements in its key `fix`.
+
+    Raises InputError if a text to be replaced does not occur in the configuration.
+    """
     text = bug.config_text
     for wrong, right in bug.fix:
         words = r"\s+".join(map(re.escape, wrong.split()))
@@ -41,7 +44,10 @@ def fixed(bug: Model) -> str:
 
 
 def without_bug(model: Model) -> Path | None:
-    """Returns the configuration of a planted bug without the bug; None for other models, or if it is not known."""
+    """Returns a temporary `.cfg` file with the configuration of a planted bug's model, but without the bug.
+
+    Returns None if the model is not a planted bug, or if it is not known how to remove the bug.
+    """
     if model.kind != "planted bug" or not (model.fix or model.planted):
         return None
     own = model.configuration
@@ -51,7 +57,10 @@ def without_bug(model: Model) -> Path | None:
 
 
 def including_twins(models: Sequence[Model]) -> tuple[Model, ...]:
-    """Returns the models, each with a `fix` followed by its twin. Raises InputError if a twin's name is taken."""
+    """Returns the models, and inserts a twin (the same model without the bug) after each planted bug that has a `fix`.
+
+    Raises InputError if a stored model already has the name of a twin.
+    """
     stored = {model.name for model in models if model.kind != TWIN}
     for bug in models:
         if bug.fix and f"{bug.name}{SUFFIX}" in stored:  # results are kept by name, so one would replace the other

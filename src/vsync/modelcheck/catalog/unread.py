@@ -30,12 +30,15 @@ from vsync.modelcheck.tlc.tlc import sany
 
 
 def edited_checkout(start: Path) -> Path | None:
-    """Returns the folder `spec` in or above `start`, if it is a copy of the specification that has been edited."""
+    """Returns the folder `spec` in or above `start`, if that folder is an edited copy of the specification.
+
+    Returns None if there is no such folder, or if its files equal the bundled ones.
+    """
     bundled = spec_directory()
     usual = [path.relative_to(bundled) for path in bundled.glob("*/*.tla")]
     for spec in (folder / "spec" for folder in (start, *start.parents)):
         if os.path.isdir(spec) and any(os.path.isfile(spec / path) for path in usual):
-            with suppress(InputError):  # with a folder that cannot be read, it is not known to be the same
+            with suppress(InputError):  # if a folder cannot be read, assume that it differs
                 if spec.resolve() == bundled or _written_files(spec) == _written_files(bundled):
                     return None
             return spec
@@ -48,7 +51,10 @@ def _written_files(spec: Path) -> dict[Path, list[bytes]]:
 
 
 def tables_in_environments(directory: Path) -> dict[Path, Path]:
-    """Returns each virtual environment in a directory that has a list of the author's models, with one such list."""
+    """Finds the user's lists of models that lie inside a virtual environment, where the search for models skips them.
+
+    The result maps each such environment below `directory` to one `models.toml` or `apalache.toml` in the environment.
+    """
     found = {}
     for environment in environments_below(directory):
         lists = (path for path in environment.rglob("*.toml") if path.name in ("models.toml", "apalache.toml"))
@@ -60,7 +66,10 @@ def tables_in_environments(directory: Path) -> dict[Path, Path]:
 
 
 def unlisted_configurations(models: Sequence[Model], directory: Path | None = None) -> list[Path]:
-    """Returns the author's configurations that none of these models has, beside their lists or in `directory`."""
+    """Returns the user's `.cfg` files that belong to none of the models, and so would never be checked.
+
+    We look in the folders of the models, and also below `directory` if it is given.
+    """
     listed = {path.resolve() for path in {model.configured_in for model in models}}
     beside = {path for folder in {model.folder for model in models} for path in folder.glob("*.cfg")}
     elsewhere = set(_files_below(directory, "*.cfg")) - beside if directory else set()
@@ -70,7 +79,10 @@ def unlisted_configurations(models: Sequence[Model], directory: Path | None = No
 
 
 def _is_for_traces(file: Path) -> bool:
-    """Whether a file is a trace module or its configuration. Those are for `vsync check`, and check no formula."""
+    """Returns whether a file is a module for trace validation, or such a module's configuration.
+
+    These files are for `vsync check`. They are not models, so it is no mistake that no model reads them.
+    """
     module, config = file.with_suffix(".tla"), file.with_suffix(".cfg")
     if not (file.name.startswith("Trace") and module.is_file() and config.is_file()):
         return False
@@ -79,7 +91,10 @@ def _is_for_traces(file: Path) -> bool:
 
 
 def _is_export(config: Path, models: Sequence[Model]) -> bool:
-    """Whether a configuration is what `--export` writes for one of these models, which then checks all that it says."""
+    """Returns whether a `.cfg` file is exactly what `--export` writes for one of the models.
+
+    Such a file needs no table of its own, because that model already checks everything in the file.
+    """
     with suppress(InputError):  # such a model cannot be exported
         return any(text_of(config) == exported_config(model) for model in models if model.name == config.stem)
     return False
@@ -98,7 +113,7 @@ def unused_modules(models: Sequence[Model], directory: Path) -> list[Path]:
 
 
 def _files_below(directory: Path, pattern: str) -> list[Path]:
-    """Returns the files that match, except those that the TLA+ Toolbox generates."""
+    """Returns the files below a directory that match a glob pattern, except those that the TLA+ Toolbox generates."""
 
     def is_written(path: Path) -> bool:
         return not any(name.endswith(".toolbox") for name in path.relative_to(directory).parts)
@@ -108,10 +123,11 @@ def _files_below(directory: Path, pattern: str) -> list[Path]:
 
 @reading_once()
 def look_at_unchanged(models: Sequence[Model]) -> list[str]:
-    """Returns warnings on the edited modules of models that are not run, because their digests are the same.
+    """Checks the edited modules of models that are skipped because their digests have not changed. Returns warnings.
 
-    A digest covers neither comments, where PlusCal stands, nor the order of the definitions, nor the unused ones. So
-    these models are parsed. Raises InputError if one is malformed.
+    A digest covers neither comments (which may contain PlusCal), nor the order of definitions, nor unused definitions.
+    So an edit can break a module without changing a digest. We therefore parse these modules, and warn of outdated
+    translations of PlusCal. Raises InputError if a module does not parse.
     """
     library = module_folders()
     files: dict[tuple[Path, Sources], set[Path]] = {}
@@ -145,7 +161,10 @@ def unread_edits(directory: Path, read: Collection[Path]) -> list[Path]:
 
 @reading_once()
 def smallest_readers(modules: Collection[Path], models: Sequence[Model]) -> dict[Path, Model]:
-    """Returns a model for each module that any reads: if possible one that holds, and of these the smallest."""
+    """Returns, for each of the modules, the cheapest model that uses the module. Unused modules are left out.
+
+    We prefer a model that is expected to hold, and among those the model with the fewest states.
+    """
     library, resolved = module_folders(), cache(Path.resolve)
     wanted = {resolved(path): path for path in modules}
     readers: dict[Path, Model] = {}
@@ -154,7 +173,7 @@ def smallest_readers(modules: Collection[Path], models: Sequence[Model]) -> dict
         if not wanted or (model.module, model.reaches) in searched:
             continue
         searched.add((model.module, model.reaches))
-        with suppress(InputError):  # it is reported when this model is checked
+        with suppress(InputError):  # the error is reported when this model is checked
             for path in wanted.keys() & {resolved(each.path) for each in modules_of(model, library)}:
                 readers[wanted.pop(path)] = model
     return readers

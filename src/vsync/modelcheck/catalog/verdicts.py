@@ -1,7 +1,7 @@
-"""The answer to the question that a model asks, in words: whether its formulas hold, and on what.
+"""Describes the result of a model in words: whether its formulas hold, and in which states and bounds.
 
-It is the same for a stored model, an edited one and a user's own. Whether the result is the expected one is a separate
-remark, which comes after it.
+The wording is the same for a stored model, an edited one and a user's own. Whether the result is the expected one is a
+separate remark, which follows the verdict.
 """
 
 from vsync.modelcheck.catalog.models import Model
@@ -11,7 +11,7 @@ from vsync.modelcheck.tlc.tlc import TlcVerdict
 
 
 def verdict_of(result: ModelResult) -> str:
-    """Returns what TLC has found, as it follows the name of the model: "holds in all 82 states"."""
+    """Returns TLC's verdict as a phrase that can follow the model's name, such as "holds in all 82 states"."""
     model, tlc = result.model, result.tlc
     if tlc is None or tlc.verdict.is_error:
         return "was not checked"
@@ -47,14 +47,17 @@ def verdict_of(result: ModelResult) -> str:
     if tlc.has_liveness:
         conditions += _conditions_of_liveness(model)
     holds = f"holds {' and '.join(conditions)}, in {extent}" if conditions else f"holds in {extent}"
-    if not result.never_reached or tlc.distinct == 1:  # where nothing happens, a list of what does not says no more
+    if not result.never_reached or tlc.distinct == 1:  # with one state, it is obvious that nothing happens
         return holds
     *others, last = result.never_reached
     return f"{holds}, but never reaches {', '.join(others) + ' or ' if others else ''}{last}"
 
 
 def _conditions_of_liveness(model: Model) -> list[str]:
-    """Returns what may hide a violation of liveness: a constraint cuts runs off, and a view merges states."""
+    """Returns phrases, such as "within its constraint", that qualify the verdict that a model's liveness holds.
+
+    A constraint cuts runs off, and TLC's VIEW merges states. Either may hide a violation of liveness.
+    """
     configuration, conditions = model.configuration, []
     if constraints := (*configuration.constraints, *configuration.action_constraints):
         conditions.append("within its constraint" if len(constraints) == 1 else "within its constraints")
@@ -64,7 +67,10 @@ def _conditions_of_liveness(model: Model) -> list[str]:
 
 
 def held_in(result: ModelResult) -> tuple[str, ...]:
-    """Returns the formulas that are known to hold. A violation ends the search, so then there are none."""
+    """Returns the names of the formulas that a check has shown to hold.
+
+    The result is empty after a violation, because a violation ends the search before the other formulas are decided.
+    """
     if result.tlc is None or result.tlc.verdict not in (TlcVerdict.HOLDS, TlcVerdict.UNDECIDED):
         return ()
     return tuple(name for name in formulas_of(result.model) if name not in result.tlc.undecided)
@@ -79,14 +85,20 @@ def remark_on(result: ModelResult) -> str:
 
 
 def formulas_of(model: Model) -> tuple[str, ...]:
-    """Returns what a model checks."""
+    """Returns the names of the invariants, properties and postconditions that a model checks.
+
+    "no deadlock" is added if the model checks for deadlocks.
+    """
     listed = model.configuration.listed
     at_the_end = (name for section in AT_THE_END for name in model.configuration.sections.get(section, ()))
     return (*listed.invariants, *listed.properties, *at_the_end, *(["no deadlock"] if model.deadlock else []))
 
 
 def bounds_of(model: Model) -> tuple[str, ...]:
-    """Returns what limits the runs of a model, as its configuration states it. A note might be out of date."""
+    """Returns a phrase for each bound of a model, such as a constant's value or a constraint.
+
+    The bounds come from the model's configuration, because the model's `note` might be out of date.
+    """
     configuration = model.configuration
     constants = (f"{name} {given}" for name, given in configuration.constants.items() if given != f"= {name}")
     constraints = (*configuration.constraints, *configuration.action_constraints)
