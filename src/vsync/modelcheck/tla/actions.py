@@ -1,12 +1,13 @@
-"""Tells the actions of a specification from the definitions that only choose between them.
+"""Decides after which TLA+ definition a step of a counterexample is named.
 
-`Propose` is an action: it changes variables, itself or through helpers. `Next` and `React` are *dispatchers*: they
-offer a choice of actions, or add the bookkeeping of a model to one. A step is named after the outermost definition that
-is true of it and is no dispatcher. An operator that takes an action as an argument, as a composition has them, is a
-*combinator*, and counts as part of the definition that calls it.
+`Propose` is an *action*: it changes variables, itself or through helpers. `Next` and `React` are *dispatchers*: they
+offer a choice of actions, or add the bookkeeping of a model to an action. A step is named after the outermost
+definition that is true of the step and is not a dispatcher. A *combinator* is an operator that takes an action as an
+argument, as is common when modules are composed. It counts as part of the definition that calls it.
 
-The bundled models only add bounds to the protocols, so their steps are named after the protocols' actions. A user's
-module may be a protocol itself, which calls the bundled definitions as helpers, so its actions keep their names.
+The *protocol modules* are the main modules of the bundled specification, such as `Flush`. The bundled models only add
+bounds to them, so a bundled model's steps are named after the actions of the protocol modules. A user's module may be a
+protocol itself, which calls the bundled definitions as helpers. So a user's actions keep their names.
 """
 
 import pkgutil
@@ -30,7 +31,7 @@ _CHOICE: Final = re.compile(r"\\/|\\lor\b|\bELSE\b|\bCASE\b")
 _CONJUNCTION: Final = re.compile(r"/\\|\\land\b")
 _BRACKETS: Final = re.compile(r"<<|>>|[][(){},:]|\\[EA]\b")
 _NEXT: Final = re.compile(r"(?<!<>)\[\]\s*\[(.*?)\]_", re.DOTALL)
-"""The next-state relation of a specification. `<>[][A]_v` is only an assumption about its late steps."""
+"""Matches `[][Next]_vars` and captures the next-state relation. `<>[][A]_v` is only an assumption, and is skipped."""
 _ANY_INSTANCE: Final = "*"
 
 
@@ -46,12 +47,17 @@ def implemented_actions() -> frozenset[str]:
 
 
 class Actions:
-    """The actions and dispatchers of the module `root`, with the `constants` of its `Configuration`."""
+    """Classifies a model's definitions as actions or dispatchers, to decide after which definition a step is named.
+
+    `root` names the module that TLC runs. `constants` is that of the model's `Configuration`, and says which
+    definitions the configuration replaces.
+    """
 
     def __init__(self, modules: Mapping[str, Module], root: str, constants: Mapping[str, str]) -> None:
         self._modules = modules
         self._root = root
-        # By the definition, and the instance through which it is named: none, one such as `Inner`, or any.
+        # The configuration's replacements. A key has the replaced definition, and the instance in which the replacement
+        # applies: "" for none, a name such as `Inner`, or `_ANY_INSTANCE`.
         self._replacements: dict[tuple[Definition, str], Definition] = {}
         for key, given in constants.items():
             scope, _, name = key.partition("(")[0].rpartition("!")
@@ -70,7 +76,11 @@ class Actions:
         self._protocol_variables = {name for module in self._of_protocols for name in modules[module].variables}
 
     def next_of(self, specification: str) -> str:
-        """Returns the next-state relation of a specification; if the name is already one, returns the name."""
+        """Returns the next-state relation of the named specification: the `A` of its `[][A]_vars`.
+
+        The name is returned unchanged if it already names a next-state relation, or if the root module cannot see the
+        definition that contains `[][A]_vars`.
+        """
         for definition in (waiting := list(self.named_in(self._root, specification))):
             if found := _NEXT.search(definition.body):
                 visible = resolve(self._modules, self._root, definition.name) == definition
@@ -81,7 +91,7 @@ class Actions:
         return specification
 
     def behind(self, formula: str) -> frozenset[Definition]:
-        """Returns all definitions that a formula of the root module evaluates, directly or not."""
+        """Returns all definitions that a formula of the root module evaluates, directly or indirectly."""
         found = set(self.named_in(self._root, formula))
         for definition in (waiting := list(found)):
             new = set(self.named_in(definition.module, definition.body)) - found
@@ -90,7 +100,10 @@ class Actions:
         return frozenset(found)
 
     def reached(self, formula: str) -> list[Definition]:
-        """Returns the actions and dispatchers that a formula of the root module uses, directly or not."""
+        """Returns the actions and dispatchers that a formula of the root module uses, directly or indirectly.
+
+        This also determines the combinators (operators that take an action as an argument), which later calls rely on.
+        """
         root = Definition(module=self._root, name="", parameters=(), body=formula, start=0)
         below = self._below(root)
         self._combinators = self._given_actions([root, *below])
@@ -98,12 +111,18 @@ class Actions:
         return [each for each in below if each not in self._combinators]
 
     def outermost(self, formula: str) -> tuple[Definition, ...]:
-        """Returns the definitions that a formula of the root module names, itself or in its combinators."""
+        """Returns the definitions that a formula of the root module refers to directly.
+
+        A combinator (an operator that takes an action as an argument) is replaced by the definitions that it refers to.
+        """
         found = list(dict.fromkeys(self.named_in(self._root, formula)))
         return self._without_combinators(found)
 
     def _given_actions(self, definitions: Sequence[Definition]) -> set[Definition]:
-        """Returns the definitions to which one of these passes an action, or a parameter that stands for one."""
+        """Returns the combinators: the operators to which any of `definitions` passes an action as an argument.
+
+        An action may be passed directly, or through a parameter of another combinator.
+        """
         passed = [
             (caller, argument, called, parameter)
             for caller in definitions
@@ -127,7 +146,10 @@ class Actions:
         return tuple(each for each in dict.fromkeys(found) if each not in self._combinators)
 
     def named_in(self, module: str, formula: str) -> Iterator[Definition]:
-        """Yields the definitions that a formula evaluates, except those of which it only asks if they are enabled."""
+        """Yields the definitions that a formula in `module` refers to, after the configuration's replacements.
+
+        A definition that directly follows ENABLED is skipped, because the formula does not take that step.
+        """
         for enabled, name in _NAME.findall(formula):
             name = re.sub(r"\(.*?\)", "", name)
             if not enabled and (found := resolve(self._modules, module, name)):
@@ -136,13 +158,16 @@ class Actions:
                 yield replacement or self._replacements.get((found, _ANY_INSTANCE), found)
 
     def used_by(self, definition: Definition) -> tuple[Definition, ...]:
-        """Returns the definitions that a definition names, itself or in its combinators."""
+        """Returns the definitions that the body of a definition refers to directly.
+
+        A combinator (an operator that takes an action as an argument) is replaced by the definitions that it refers to.
+        """
         if definition not in self._used:
             self._used[definition] = self._without_combinators([*self.named_in(definition.module, definition.body)])
         return self._used[definition]
 
     def changes(self, definition: Definition) -> bool:
-        """Whether a definition is a formula that gives variables their next values."""
+        """Returns whether a definition assigns a primed variable, itself or through the definitions that it uses."""
         if definition not in self._changing:
             self._changing[definition] = False  # it may be recursive
             self._changing[definition] = (
@@ -153,11 +178,18 @@ class Actions:
         return self._changing[definition]
 
     def original(self, definition: Definition) -> Definition:
-        """Returns the definition that this one replaces, as a planted bug does; or else this one."""
+        """Returns the definition that the configuration replaces by `definition`, as it does to plant a bug.
+
+        Returns `definition` itself if it is not a replacement.
+        """
         return self._originals.get(definition, definition)
 
     def dispatches(self, definition: Definition, chosen: Definition) -> bool:
-        """Whether a step that a definition takes by way of `chosen` should be named after that instead."""
+        """Returns whether a step should be named after the inner action `chosen`, and not after its caller
+        `definition`.
+
+        That is so if the caller only chooses between actions, or only adds a model's guards or bookkeeping to `chosen`.
+        """
         definition = self.original(definition)
         assigned = set(_ASSIGNED.findall(definition.body))
         below = [each for each in self.used_by(definition) if self.changes(each)]
@@ -167,7 +199,8 @@ class Actions:
             return self._only_wraps(definition, self.original(chosen))
         if definition.module in self._of_protocols or not self.is_of_protocols(chosen):
             return False
-        # It belongs to a model: an action of its own, a guarded action of the protocol, or one with bookkeeping.
+        # The definition belongs to a bundled model. It is either an action of the model itself, or a protocol's action
+        # with a guard or with bookkeeping.
         if self.original(chosen).name in implemented_actions():
             return True
         if definition.parameters and assigned & self._protocol_variables and "UNCHANGED" in definition.body:
@@ -175,7 +208,10 @@ class Actions:
         return bool(assigned) or not all(map(self.is_of_protocols, below))
 
     def _only_wraps(self, definition: Definition, chosen: Definition) -> bool:
-        """Whether a user's definition has no words of its own for a step, and leaves it to a whole action elsewhere."""
+        """Returns whether a user's definition merely wraps `chosen`, a complete action of another module.
+
+        A definition whose comment describes the step is never a mere wrapper.
+        """
         if chosen.module == definition.module or sentence_for_step(definition, self._modules[definition.module]):
             return False
         if chosen.module in bundled_modules():
@@ -183,15 +219,21 @@ class Actions:
         return not _CONJUNCTION.search(definition.body)
 
     def is_combinator(self, definition: Definition) -> bool:
-        """Whether a definition is given an action as an argument, in the formula last passed to `reached`."""
+        """Returns whether a definition receives an action as an argument, within the formula last passed to
+        `reached`.
+        """
         return definition in self._combinators
 
     def delegates(self, definition: Definition) -> bool:
-        """Whether a definition changes no variable of the protocols itself, but leaves that to another action."""
+        """Returns whether a definition's own body assigns no variable of the bundled protocol modules."""
         return not self._protocol_variables.intersection(_ASSIGNED.findall(definition.body))
 
     def is_choice(self, definition: Definition) -> bool:
-        """Whether a definition changes nothing itself, and offers several actions, or passes on such an offer."""
+        """Returns whether a definition only chooses between several actions, as `Next` does, and assigns no variable
+        itself.
+
+        A definition also counts if it assigns nothing and uses such a choice.
+        """
         definition = self.original(definition)
         below = [each for each in self.used_by(definition) if self.changes(each) and self.original(each) != definition]
         if _ASSIGNED.search(definition.body):
@@ -199,7 +241,10 @@ class Actions:
         return (len(below) > 1 and self._separates_actions(definition)) or any(map(self.is_choice, below))
 
     def _separates_actions(self, definition: Definition) -> bool:
-        """Whether a definition has a choice among its actions. One in a guard above them or in an argument is none."""
+        r"""Returns whether the actions in a definition's body are alternatives, separated by `\/`, ELSE or CASE.
+
+        In a user's module, a disjunction does not count if it is in a guard before the actions, or in an argument.
+        """
         body = definition.body
         if definition.module in bundled_modules():
             return bool(_CHOICE.search(body))
@@ -212,11 +257,11 @@ class Actions:
         return not between or any(map(_CHOICE.search, between))
 
     def stands_in_protocols(self, module: str) -> bool:
-        """Whether a module is one of the protocols, and not of a model."""
+        """Returns whether a module is a protocol module of the bundled specification, as opposed to a model."""
         return module in self._of_protocols
 
     def is_of_protocols(self, definition: Definition) -> bool:
-        """Whether a definition is one of the protocols, or of a model and leads to one."""
+        """Returns whether a definition is in a bundled protocol module, or uses an action of such a module."""
         return any(self.original(each).module in self._of_protocols for each in (definition, *self._below(definition)))
 
     def _below(self, definition: Definition) -> list[Definition]:
@@ -226,7 +271,10 @@ class Actions:
 
 
 def _arguments(text: str, start: int) -> Iterator[str]:
-    """Yields the arguments in the parentheses at `start`. A comma after a quantifier, before its colon, parts none."""
+    r"""Yields the text of each argument of a call whose opening parenthesis is at the offset `start`.
+
+    A comma between a quantifier and its colon, as in `\E p, q \in S :`, does not separate arguments.
+    """
     depth, binding, begins = 0, False, start + 1
     for token in _BRACKETS.finditer(text, start) if text.startswith("(", start) else ():
         depth += (token[0] in ("(", "[", "{", "<<")) - (token[0] in (")", "]", "}", ">>"))

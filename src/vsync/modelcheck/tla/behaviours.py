@@ -1,17 +1,19 @@
 """Converts runs of a model to traces, which `vsync show` and `vsync explain` can read.
 
-A run is a counterexample of TLC or Apalache. Its service events come from two variables of the specification:
+A run is a counterexample of TLC or Apalache. Its *service events* are the events that an application sees, such as
+multicasts, deliveries and installed views. They come from one of two variables of the specification:
 
 - `history` in modules that use VSProperties: the events of each process in its group (in `SiteViews`, also of each
   site);
 - `log` in modules that use VSGroups: the events of each process in all its groups.
 
-The events are written in the order of the run. If the first state already has the whole history, as in some
-counterexamples of Apalache, they are written process by process, and the checkers put them in order.
+The events are written in the order of the run. In some counterexamples of Apalache, the first state already has the
+whole history. The events are then written process by process, and the trace checkers put them in order.
 
-A message may be for only some members of the view. Histories lack its destinations, so they are taken from the messages
-in other variables. In a trace, the rules about views bind only messages to groups. So if a destination has left the
-view without such a message, its list is written as a group, whose views are those of the model cut down to the list.
+A message may be addressed to a list of only some members of the view. Histories lack the destinations, so we take them
+from the messages in other variables. In a trace, the rules about views apply only to messages that are sent to a group.
+Suppose that a destination installs the next view without having delivered such a message. So that the checkers notice,
+we write the list as a group, whose views are the model's views restricted to the list.
 
 Spec: VSProperties (histories), VSGroups (logs).
 """
@@ -43,7 +45,7 @@ class Behaviour:
 
     @property
     def has_histories(self) -> bool:
-        """Whether the run can be converted to a trace."""
+        """Whether the run records the events of each process in a variable `history` or `log`, as a trace needs."""
         return _histories(self.states[-1]) is not None
 
 
@@ -57,9 +59,11 @@ def write_trace(behaviour: Behaviour, path: Path, *, source: str) -> None:
 
 
 def write_drawing(behaviour: Behaviour, path: Path, *, source: str) -> None:
-    """Writes any run as a trace to draw. Without histories, it has marks: the variables that each step changes.
+    """Writes any run as a trace that `vsync show` can draw.
 
-    A variable that is a function of names has a column for each name; the others share one.
+    A run with a variable `history` or `log` is written as by `write_trace`. For any other run, each step becomes a
+    label (a `mark` event) with the variables that the step changes. A variable that is a function of names, such as
+    those of processes, is drawn in one column per name. All other variables share one column.
     """
     if behaviour.has_histories:
         return write_trace(behaviour, path, source=source)
@@ -87,7 +91,7 @@ def _written(value: Any) -> str:
 
 
 def trace_header(behaviour: Behaviour, *, source: str) -> Header:
-    """Returns the header of the trace."""
+    """Returns the header for the trace of a run. `source` says where the run comes from."""
     seen = _histories(behaviour.states[-1])
     processes = None if seen is None else tuple(sorted(map(named, seen)))
     # A counterexample is as short as possible, so it may end before any delivery, and yet lose a message.
@@ -95,7 +99,12 @@ def trace_header(behaviour: Behaviour, *, source: str) -> Header:
 
 
 def with_lists_as_groups(events: Sequence[dict[str, Any]]) -> list[list[dict[str, Any]]]:
-    """Returns the lines of a trace for each event: itself, and after an install those of the lists' groups."""
+    """Returns the trace lines for each event, so that the checkers notice a lost message to a list of processes.
+
+    The rules about views apply only to groups. So if a listed destination has missed a message, we pretend that the
+    list is a group. The multicast is readdressed to that group, and each view that a listed process installs gets an
+    extra line for that group. Any other event is a single, unchanged line.
+    """
     lost = _lost_in_lists(events)
     groups = {"+".join(to): to for to in lost.values()}
     lines = []
@@ -113,7 +122,10 @@ def with_lists_as_groups(events: Sequence[dict[str, Any]]) -> list[list[dict[str
 
 
 def _lost_in_lists(events: Sequence[dict[str, Any]]) -> dict[str, list[str]]:
-    """Returns the lists of the messages that one of their destinations has left the view without."""
+    """Finds the messages to a list of processes that a destination has not delivered, although it is in a later view.
+
+    The result maps each such message to its destinations.
+    """
     if any("group" in event for event in events):
         return {}  # the model has groups of its own
     views: dict[str, int] = {}
@@ -132,16 +144,19 @@ def _lost_in_lists(events: Sequence[dict[str, Any]]) -> dict[str, list[str]]:
 
 
 def service_events(behaviour: Behaviour, *, name: str) -> Iterator[dict[str, Any]]:
-    """Yields the service events of the run as JSON fields; error messages call the run `name`.
+    """Yields the run's multicasts, deliveries, views and other events, each as the fields of a line in a trace.
 
-    Raises InputError if the run has no variable `history` or `log`.
+    Raises InputError if the run has no variable `history` or `log`. `name` identifies the run in error messages.
     """
     for events in events_by_state(behaviour, name=name):
         yield from events
 
 
 def events_by_state(behaviour: Behaviour, *, name: str) -> Iterator[list[dict[str, Any]]]:
-    """Like `service_events`, but yields a list for each state: the events that are new in it."""
+    """Yields, for each state of a run, a list of the events that are new in that state, as fields of trace lines.
+
+    Raises InputError if the run has no variable `history` or `log`. `name` identifies the run in error messages.
+    """
     if not behaviour.has_histories:
         raise InputError(
             f"{name}: cannot be converted to a trace, because it has no variable history or log "
@@ -171,7 +186,7 @@ def named(value: Any) -> str:
 
 
 def _histories(state: Mapping[str, Any]) -> Mapping[Any, Any] | None:
-    """Returns the events of each process so far, if the state has them."""
+    """Returns each process's events so far from the state's variable `log` or `history`, or None if it has neither."""
     for variable in ("log", "history"):
         seen = state.get(variable)
         if isinstance(seen, Function) and all(own == () or _is_history(own) for own in seen.values()):
@@ -190,7 +205,10 @@ def _is_history(value: Any) -> bool:
 
 
 def _destinations(behaviour: Behaviour) -> dict[Any, frozenset[Any]]:
-    """Returns the destinations of each message in the variables. A causal context names only some of them."""
+    """Returns the destinations of each message, by its id, collected from all message records in the run's states.
+
+    We take the union over all records of a message, because a copy in a causal context may name only some destinations.
+    """
     found: dict[Any, frozenset[Any]] = {}
 
     def look(value: Any) -> None:
@@ -214,7 +232,10 @@ def _destinations(behaviour: Behaviour) -> dict[Any, frozenset[Any]]:
 
 
 def _service_event(where: str, process: Any, event: Any, to: Mapping[Any, frozenset[Any]]) -> dict[str, Any]:
-    """Returns an event of a history, or an entry of a log, as the fields of a service event."""
+    """Converts an element of the variable `history` or `log` into the fields of a trace line.
+
+    `to` has the destinations of each message, and `where` identifies the element in error messages.
+    """
     fields: dict[str, Any] = {"process": named(process)}
     if isinstance(event, Function) and {"entry", "group", "to"} <= event.keys():
         return _of_log(where, fields, event)
@@ -223,7 +244,7 @@ def _service_event(where: str, process: Any, event: Any, to: Mapping[Any, frozen
 
 
 def _of_log(where: str, fields: dict[str, Any], entry: Function) -> dict[str, Any]:
-    """Returns the fields of a log entry: its event, with its group or its list of destinations."""
+    """Adds the event in an element of the variable `log` to `fields`, with its group or its destinations."""
     event = entry["entry"]
     _check(where, event)
     fields |= _event_fields(where, event)
@@ -235,7 +256,10 @@ def _of_log(where: str, fields: dict[str, Any], entry: Function) -> dict[str, An
 
 
 def _listed(event: Function, to: Mapping[Any, frozenset[Any]]) -> dict[str, Any]:
-    """Returns the destinations of a multicast as a field; no field if it is for the whole view."""
+    """Returns the trace field `to` for a multicast that goes to only some members of the view.
+
+    The result is empty for any other event.
+    """
     destinations = to.get(event["message"])
     if event["event"] != "multicast" or destinations is None or destinations == frozenset(event["view"]["members"]):
         return {}
@@ -251,7 +275,7 @@ def _check(where: str, event: Any) -> None:
 
 
 def _event_fields(where: str, event: Function) -> dict[str, Any]:
-    """Returns the fields of an event without its process and group."""
+    """Converts an event record of VSProperties into the fields of a trace line, except its process and group."""
     fields = {"event": event["event"]}
     match event["event"]:
         case "install":
@@ -277,7 +301,7 @@ def _event_fields(where: str, event: Function) -> dict[str, Any]:
 
 
 def _message(where: str, message: Any) -> str:
-    """Returns the name of a message: its sender, and its number."""
+    """Converts a message id `<<sender, number>>` into the name that it has in a trace, such as "p1-2"."""
     if not isinstance(message, tuple) or len(message) != 2 or not isinstance(message[1], int):
         _refuse(where, "a message <<sender, number>>", message)
     return f"{named(message[0])}-{message[1]}"

@@ -19,11 +19,14 @@ from vsync.modelcheck.tla.behaviours import named
 from vsync.modelcheck.tla.values import Function, escaped, read_value
 
 EMPTY: Final[tuple[Any, ...]] = (0, "", (), frozenset(), False)
-"""The values that count as empty."""
+"""The values that count as empty, and are therefore left out of descriptions."""
 BOUNDS: Final = "spent"
-"""The record with which some models limit their environment. It is not part of the system, and is left out."""
+"""The name of the variable in which some models count how much of their bounds they have used.
+
+It is not part of the system, so descriptions leave it out.
+"""
 _OF_MESSAGES: Final = frozenset({"view", "to", "from", "by"})
-"""A record with an identifier is a message, or about one, only if it also has one of these fields."""
+"""The fields that identify a record with an `id` as a message. The record must have at least one of them."""
 
 
 def describe_changes(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[str]:
@@ -59,7 +62,11 @@ def describe_initial(state: Mapping[str, Any]) -> list[str]:
 
 
 def _histories(state: Mapping[str, Any]) -> list[str]:
-    """Returns the variables that have the events of each process, the fuller one first. A name alone does not tell."""
+    """Returns which of the variables `log` and `history` really contain the events of each process.
+
+    `log` comes first, because it has more detail. We look at the values, since a user's variable may have the same
+    name.
+    """
 
     def has_events(own: Any) -> bool:
         return isinstance(own, tuple) and all(map(_is_event, own))
@@ -69,7 +76,9 @@ def _histories(state: Mapping[str, Any]) -> list[str]:
 
 
 def _is_event(value: Any) -> bool:
-    """Whether a value is an event of VSProperties, or an entry of VSGroups around one."""
+    """Returns whether a value is an event record of VSProperties, or a log entry of VSGroups that wraps such a
+    record.
+    """
     if isinstance(value, Function) and {"entry", "group"} <= value.keys():
         value = value["entry"]
     return isinstance(value, Function) and {"event", "view", "message", "state"} <= value.keys()
@@ -79,7 +88,7 @@ def _is_event(value: Any) -> bool:
 
 
 def _changes(name: str, before: Any, after: Any) -> Iterator[str]:
-    """Yields the changes of one variable, or of one part of it."""
+    """Yields a phrase for each change in a variable, or in a part of a variable. The phrases call it `name`."""
     if _same_function(before, after):
         for key in after:
             if before[key] == after[key]:
@@ -98,13 +107,20 @@ def _changes(name: str, before: Any, after: Any) -> Iterator[str]:
 
 
 def _same_function(before: Any, after: Any) -> bool:
-    """Whether both are functions with the same domain. Records do not count: their fields have different types."""
+    """Returns whether two values are functions with the same domain, so that they can be compared element by element.
+
+    Records do not count. We recognize a record by its fields having different types.
+    """
     both = isinstance(before, Function) and isinstance(after, Function) and before.keys() == after.keys()
     return both and len({type(value) for value in (*before.values(), *after.values())}) == 1
 
 
 def _more_and_less(name: str, more: Sequence[Any], less: Sequence[Any]) -> Iterator[str]:
-    """Yields the elements that a collection gains, loses and updates. Updated ones keep their description."""
+    """Yields phrases such as "x gains a" for the elements that are added to a collection and removed from it.
+
+    If an added and a removed element have the same description, the phrase says that the collection "updates" that
+    element.
+    """
     new, old = ([describe(each) for each in values] for values in (more, less))
     for verb, words in (
         ("gains", [word for word in new if word not in old]),
@@ -116,7 +132,7 @@ def _more_and_less(name: str, more: Sequence[Any], less: Sequence[Any]) -> Itera
 
 
 def _new_events(process: Any, before: Any, after: Any) -> Iterator[str]:
-    """Yields the new events in the history of a process."""
+    """Yields a phrase, such as "p crashes", for each event that a step has appended to the history of a process."""
     for event in after[len(before) :]:
         entry = event["entry"] if isinstance(event, Function) and "entry" in event else event
         group = f" of {describe(event['group'])}" if entry is not event and event["group"] else ""
@@ -136,7 +152,7 @@ def _new_events(process: Any, before: Any, after: Any) -> Iterator[str]:
 
 
 def _packet_changes(sender: Any, to: Any, before: Any, after: Any) -> Iterator[str]:
-    """Yields the packets that are new in a channel, and those that are gone."""
+    """Yields a phrase for each packet that a step has added to the channel between two sites, or removed from it."""
     if not isinstance(before, tuple | frozenset) or not isinstance(after, tuple | frozenset):
         yield from _changes(f"net[{describe(sender)}][{describe(to)}]", before, after)
         return
@@ -163,7 +179,10 @@ def describe(value: Any) -> str:
 
 
 def describe_text(text: str) -> str:
-    """Returns a short description of a value in TLC's notation. A set that TLC has not enumerated stays as it is."""
+    """Parses a value in TLC's notation, and returns a short description of the value.
+
+    Text that cannot be parsed, such as a set that TLC has not enumerated, is only put on one line.
+    """
     try:
         return describe(read_value(text))
     except InputError:
@@ -186,7 +205,7 @@ def _record(value: Function) -> str:
 
 
 def _message(message: Any) -> str:
-    """Returns the name of a message as in a trace."""
+    """Returns the name that a message id has in a trace, such as "p1-2" for `<<p1, 2>>`."""
     return "-".join(map(describe, message)) if isinstance(message, tuple) else describe(message)
 
 
@@ -199,7 +218,10 @@ def _sorted(values: frozenset[Any]) -> list[Any]:
 
 
 def _of_all(value: Any) -> str:
-    """Returns a description of a value; if a function has the same value everywhere, that is written once."""
+    """Returns a short description of a value.
+
+    A function with the same result everywhere is described as "x for each".
+    """
     if isinstance(value, Function) and len(set(value.values())) == 1 and len(value) > 1:
         return f"{_of_all(next(iter(value.values()))).removesuffix(' for each')} for each"
     return describe(value)
@@ -212,7 +234,10 @@ def is_view(record: Function) -> bool:
 
 
 def is_empty(value: Any) -> bool:
-    """Whether a value is empty, or has only empty parts."""
+    """Returns whether a value is zero, false or empty, so that a description can leave it out.
+
+    A record or function is empty if all its values are. So is the view with the id 0, which stands for no view.
+    """
     if isinstance(value, Function):
         is_no_view = is_view(value) and value["id"] == 0
         return is_no_view or all(map(is_empty, value.values()))

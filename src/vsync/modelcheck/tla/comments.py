@@ -1,9 +1,9 @@
-"""Reads what a specification says about itself: the comments on its definitions and variables.
+r"""Reads the comments on the definitions and variables of a TLA+ module.
 
-The story of a counterexample takes its words from them, so a model of one's own is told like a bundled one. The comment
-on a definition stands directly above it, and that on a variable behind its name::
+The description of a counterexample takes its wording from these comments, so a user's model is described as well as a
+bundled one. The comment on a definition stands directly above it, and the comment on a variable follows its name::
 
-    VARIABLE level  \\* how bright the lamp is
+    VARIABLE level  \* how bright the lamp is
 
     (* h turns the lamp up by n. Further sentences are not part of a story. *)
     Brighten(h, n) == level' = level + n
@@ -21,27 +21,34 @@ TITLE_WORDS_MAX: Final = 4
 
 _MARKS: Final = re.compile(r"\(\*+\)?|\*+\)|\\\*")
 _FRAME: Final = re.compile(r"[-=*]{3}|\s{3}\*\)")
-"""What sets off a banner: a rule, or the spaces that fill its line."""
+"""Matches the decoration of a section heading: a horizontal rule, or the spaces that pad a boxed comment."""
 _ANNOTATION: Final = re.compile(r"\s*(?:\\\*|\(\*)\s*(?:@|[\w ]+ definitions? @model[A-Z]|define statement \*\))")
-"""A comment for or by a program: a type for Apalache, the Toolbox's `INIT definition @modelBehaviorInit:0`, or the
-`define statement` of PlusCal's translator."""
+"""Matches a comment that is written for or by a program.
+
+This is a type for Apalache, the Toolbox's `INIT definition @modelBehaviorInit:0`, or the `define statement` of
+PlusCal's translator.
+"""
 _CITATION: Final = re.compile(r"\s*\([^()]*\b(?:19|20)\d\d\b[^()]*\)")
 _SENTENCE_END: Final = re.compile(r"(?<=[.?])\s+")
 _APPLIED: Final = re.compile(
     r"(?:\\A[^:]*:\s*)*(?:\[\]\[)?((?:\w+(?:\(\w*\))?!)?\w+)(?:\((?:[^()]|\([^()]*\))*\))?(?:\]_\w+)?"
 )
-"""A formula that applies one definition, perhaps to all elements of some sets, or to each step."""
+"""Matches a formula that only applies one definition, perhaps under a universal quantifier or inside `[][...]_v`."""
 _NAME: Final = re.compile(r"`([\w.'[\]]+)`|(?<![\w'!])([A-Za-z]\d?)\b(?!!)")
-"""A name of one letter, or one in backticks. A longer name such as `view` is also an ordinary word."""
+"""Matches an identifier in a comment: a single letter with an optional digit, or anything in backticks.
+
+A longer name needs the backticks, because a name such as `view` is also an ordinary word.
+"""
 _OF_PLURAL: Final = re.compile(r"\b([Tt])he (\w+s) of no \w+s\b")
 _PLURAL: Final = re.compile(r"\bthe (\w+)s (`[^`]+`|[A-Z]\b)")
-"""A set with a noun before it, such as "the nodes Q"."""
+"""Matches the name of a set with a plural noun before it, such as "the nodes Q"."""
 
 
 def sentences_on(definition: Definition, module: Module, *, with_banner: bool = False) -> list[str]:
-    """Returns the sentences of the comment directly above a definition, or behind its only line, without citations.
+    """Returns the sentences of the comment on a definition, without citations of papers.
 
-    What looks like the banner of a section is left out, unless `with_banner` is set.
+    The comment stands directly above the definition, or at the end of a definition of one line. A line that looks like
+    the heading of a whole section (a *banner*) is left out, unless `with_banner` is true.
     """
     before = module.text.rfind("\n", 0, definition.line_start)
     comment: list[str] = []
@@ -61,9 +68,10 @@ def sentences_on(definition: Definition, module: Module, *, with_banner: bool = 
 
 
 def _without_banner(comment: list[str], definition: Definition) -> list[str]:
-    """Returns the lines of a comment without a heading such as "Decisions", which is about a whole section.
+    """Returns the lines of a comment without a leading heading such as "Decisions", which is about a whole section.
 
-    A heading is a short line by itself, without a full stop or a parameter. It has a frame, or is a single word.
+    A heading is a short line by itself, without a full stop or a parameter of the definition. It must be decorated, as
+    with a rule, or be a single word.
     """
     rest = list(dropwhile(_has_no_words, comment))
     if not rest or not all(map(_has_no_words, rest[1:2])):
@@ -81,10 +89,13 @@ def _has_no_words(line: str) -> bool:
 
 
 def sentence_for_step(action: Definition, module: Module) -> str:
-    """Returns the first sentence of the comment on an action, if it can tell a step; otherwise an empty string.
+    """Returns the first sentence of the comment on an action, as a template for describing the action's steps.
 
-    A sentence that names no parameter does not say who acts, and is mostly a remark. And a comment above several
-    definitions may be about any of them, unless the next one only uses this action, as `Next` does.
+    Returns an empty string if the sentence is unsuitable. If the action has parameters, the sentence must name one.
+    Otherwise it does not say who acts, and is usually a remark.
+
+    A comment above several adjacent definitions may be about any of them, and is unsuitable too. It is accepted if the
+    next definition uses this action, as `Next` does.
     """
     # A short comment such as "The timer expires" looks like a banner, so that counts if there is nothing else.
     sentence = "".join((sentences_on(action, module) or sentences_on(action, module, with_banner=True))[:1])
@@ -97,7 +108,11 @@ def sentence_for_step(action: Definition, module: Module) -> str:
 
 
 def sentence_for_case(action: Definition, module: Module, arguments: Sequence[str]) -> str:
-    """Returns the sentence that begins with a string in the arguments, as `"lose": Disk d is lost.` may."""
+    """Returns the sentence that an action's comment gives for a particular string argument, or an empty string.
+
+    Suppose that the comment contains `"lose": Disk d is lost.` If an argument is `"lose"`, the result is "Disk d is
+    lost."
+    """
     cases = (each.partition(": ") for each in sentences_on(action, module) if each.startswith('"'))
     return next((sentence for case, _, sentence in cases if case in "".join(arguments)), "")
 
@@ -109,14 +124,20 @@ def choices_in(sentence: str, action: Definition) -> set[str]:
 
 
 def statement_of(definition: Definition, module: Module) -> str:
-    """Returns what a formula says, in the first sentence of its comment that is no title; empty if there is none."""
+    """Returns the sentence of a formula's comment that states what the formula means, or "" if there is no comment.
+
+    This is the first sentence, or the second if the first is only a short title.
+    """
     sentences = sentences_on(definition, module)
     has_title = len(sentences) > 1 and len(sentences[0].split()) <= TITLE_WORDS_MAX
     return "".join(sentences[1:2] if has_title else sentences[:1])
 
 
 def claim_of(definition: Definition, module: Module) -> str:
-    """Returns the comment on a formula if it is a plain claim about a parameter, such as "p has delivered m"."""
+    """Returns the comment on a predicate if it is a plain statement about a parameter, such as "p has delivered m".
+
+    Returns an empty string for any other comment, such as one that begins with "Whether".
+    """
     sentence = statement_of(definition, module).removesuffix(".") if has_own_comment(definition, module) else ""
     subject = " ".join(sentence.split()[:2]) + " x"
     is_plain = not re.match(r"(?:Whether|If|When|What|The|No|Only|For|In)\b", sentence)
@@ -124,7 +145,10 @@ def claim_of(definition: Definition, module: Module) -> str:
 
 
 def shared_statement_of(definition: Definition, module: Module) -> str:
-    """Like `statement_of`, but a comment above several definitions counts for all of them."""
+    """Returns the sentence that states what a formula means, from its own comment or from a shared one.
+
+    A comment above several adjacent definitions counts for all of them. Returns an empty string if there is no comment.
+    """
     earlier = [each for each in module.definitions.values() if each.start < definition.start]
     above = max(earlier, key=lambda each: each.start, default=None)
     if (statement := statement_of(definition, module)) or above is None or has_own_comment(above, module):
@@ -133,9 +157,10 @@ def shared_statement_of(definition: Definition, module: Module) -> str:
 
 
 def rule_of(modules: Mapping[str, Module], name: str) -> str:
-    """Returns what a formula of the first module says; empty if no comment states it.
+    """Returns the sentence that states what the formula `name` means, from its comment, or "" if there is none.
 
-    A formula without a comment may only apply another one, as `[][FifoStep]_vars` does. Then that one's comment counts.
+    The name is looked up in the first of `modules`. A formula without a comment may only apply another definition, as
+    `[][FifoStep]_vars` does. We then use the comment on that definition.
     """
     definition = resolve(modules, next(iter(modules)), name)
     seen = set()  # a definition may be recursive
@@ -149,13 +174,17 @@ def rule_of(modules: Mapping[str, Module], name: str) -> str:
 
 
 def has_own_comment(definition: Definition, module: Module) -> bool:
-    """Whether no other definition follows it directly. If one does, the comment above both may be about that one."""
+    """Returns whether the comment on a definition is certainly about that definition alone.
+
+    If another definition follows on the next line, the comment above both may be about either. A comment at the end of
+    a definition of one line is always its own.
+    """
     rest, *after = module.text[definition.start + len(definition.body) :].split("\n")[:2]
     return not re.match(r"\w", "".join(after)) or ("\\*" in rest and "\n" not in definition.body.strip())
 
 
 def meanings_of_variables(module: Module) -> dict[str, str]:
-    """Returns the comments behind the variables that a module declares."""
+    """Returns the comment that follows each variable in a module's declarations, by the variable's name."""
     meanings = {}
     for name in module.variables:
         declaration = rf"^(?:VARIABLES?)?[ \t]+{name},?[ \t]*(\\\*.*(?:\n[ \t]{{8,}}\\\*(?! @).*)*)"
@@ -165,9 +194,10 @@ def meanings_of_variables(module: Module) -> dict[str, str]:
 
 
 def filled(sentence: str, values: Mapping[str, str | list[str]]) -> str:
-    """Returns a sentence with values in place of the names in it.
+    """Substitutes values for the names in a sentence from a comment, and adjusts the grammar.
 
-    A list has the elements of a set. "The nodes Q" becomes "the nodes 1 and 2", "node 1" or "no nodes".
+    A value that is a list stands for the elements of a set. For example, "the nodes Q" becomes "the nodes 1 and 2",
+    "node 1" or "no nodes".
     """
 
     def in_number(plural: re.Match[str]) -> str:
@@ -186,7 +216,7 @@ def filled(sentence: str, values: Mapping[str, str | list[str]]) -> str:
     sentence = _OF_PLURAL.sub(lambda found: f"{'No' if found[1] == 'T' else 'no'} {found[2]}", sentence)
     sentence = re.sub(r"\b(first|next|last) 1 (\w+)s\b", r"\1 \2", _NAME.sub(value, sentence))
     sentence = re.sub(r"\b(\d+)-th\b", lambda found: _ordinal(int(found[1])), sentence)
-    return re.sub(r"\b([Vv]iew) view\b", r"\1", sentence)  # the words for a view begin with that noun
+    return re.sub(r"\b([Vv]iew) view\b", r"\1", sentence)  # a view's description already begins with "view"
 
 
 def _ordinal(number: int) -> str:
@@ -199,6 +229,6 @@ def _names_in(sentence: str) -> set[str]:
 
 
 def _name_in(found: re.Match[str]) -> str:
-    """Returns the name in a match of `_NAME`; empty if it is an English word."""
+    """Returns the identifier in a match of `_NAME`, or an empty string if the match is the English word "a" or "I"."""
     is_english = found[2] in ("a", "A", "I") and re.match(r" [a-zA-Z]", found.string[found.end() :])
     return "" if is_english else found[1] or found[2]

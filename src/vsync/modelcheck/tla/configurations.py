@@ -39,15 +39,18 @@ SECTIONS: Final = {
 _OF_ONE_NAME: Final = frozenset(
     ("INIT", "NEXT", "SPECIFICATION", "SYMMETRY", "VIEW", "ALIAS", "CHECK_DEADLOCK", "_PERIODIC", "_RL_REWARD")
 )
-"""The sections that consist of the next word, whatever that is. The others end before a word that opens a section."""
+"""The sections that consist of exactly one word, even if it is a keyword.
+
+Other sections end before the next keyword.
+"""
 _STRAY: Final = ""
-"""In place of the name of a section, for words that belong to none."""
+"""The section name that we give to words that belong to no section."""
 
 _STRING: Final = r'"(?:[^"\\\n]|\\.)*"'
 _OPERATOR: Final = r"!!|\((?:[-+./]|\\X)\)|(?:(?!<-)[-+*/\\<>=~&|^%$#@:.])+"
 _TOKEN: Final = re.compile(rf"{_STRING}|<-|\\?\w+|{_OPERATOR}|\S")
 _END_FOR_TLC: Final = re.compile(r'"(?:[^"\\\n]|\\[ntrf"\\])*"|(?P<stray>[";?`]|[^ -~\t\r\n])')
-"""A string, or a character that TLC takes for the end of the file."""
+"""Matches a character that TLC takes for the end of the file. Strings are matched only so that they are skipped."""
 
 
 @attrs.frozen(kw_only=True)
@@ -60,11 +63,12 @@ class Listed:
 
 @attrs.frozen(kw_only=True)
 class Configuration:
-    """The content of a configuration, without its layout and comments.
+    """The content of a TLC configuration (a `.cfg` file), without its layout and comments.
 
-    `constants` has what is given to each constant or definition, such as `= 3` or `<- Trio`. A name can be given
-    something in each module, so the key of `Voters <- [Lease] Reported` is `Lease!Voters`. `sections` has the names in
-    each of the other sections.
+    Attributes:
+        constants: The assignment for each constant or definition, such as `= 3` or `<- Trio`. An assignment may apply
+            in only one module. The key of `Voters <- [Lease] Reported` is therefore `Lease!Voters`.
+        sections: The names that each of the other sections lists.
     """
 
     constants: Mapping[str, str]
@@ -72,7 +76,7 @@ class Configuration:
 
     @classmethod
     def parse(cls, text: str) -> Self:
-        """Returns the configuration that a text states, without words that belong to no section."""
+        """Parses the text of a `.cfg` file. Words that belong to no section are ignored."""
         constants: dict[str, str] = {}
         sections: dict[str, tuple[str, ...]] = {}
         for section in _sections(text):
@@ -88,7 +92,10 @@ class Configuration:
 
     @classmethod
     def read_whole(cls, path: Path) -> Self:
-        """Like `read`, for a user's file. It also raises InputError if a part would be skipped."""
+        """Reads a user's `.cfg` file.
+
+        Raises InputError if it is missing, or if TLC would silently skip a part of it.
+        """
         text = text_of(path)
         refuse_ignored_in(text, path)
         return cls.parse(text)
@@ -110,7 +117,10 @@ class Configuration:
 
     @property
     def checks_deadlock(self) -> bool | None:
-        """What CHECK_DEADLOCK says; None without that section. Raises InputError unless it is TRUE or FALSE."""
+        """The value of CHECK_DEADLOCK, or None if that section is missing.
+
+        Raises InputError unless it is TRUE or FALSE.
+        """
         words = self.sections.get("CHECK_DEADLOCK")
         if words not in (None, ("TRUE",), ("FALSE",)):
             raise InputError(f"CHECK_DEADLOCK is followed by {' '.join(words or ())}: write either TRUE or FALSE")
@@ -124,12 +134,16 @@ class Configuration:
 
     @property
     def valued(self) -> tuple[str, ...]:
-        """The names that are given a value, except model values such as `p = p`."""
+        """The names that are assigned a value with `=`, except model values such as `p = p`."""
         return tuple(name for name, given in self.constants.items() if given.startswith("=") and given != f"= {name}")
 
     @property
     def settings(self) -> dict[str, str]:
-        """All that determines the runs, in a form that can be compared. The properties to check are left out."""
+        """The constants and sections that determine a model's runs, normalized so that two configurations can be
+        compared.
+
+        The invariants and properties to check are left out.
+        """
         constants = {name: re.sub(r"(?<!\w) | (?!\w)", "", given) for name, given in self.constants.items()}
         others = self.sections.keys() - {"INVARIANTS", "PROPERTIES"}
         return constants | {section: " ".join(sorted(self.sections[section])) for section in others}
@@ -145,23 +159,24 @@ class Configuration:
 
 
 def assignments_in(text: str) -> dict[str, str]:
-    """Returns what a text such as `Limit = 3  Send <- Drop` gives to each name: `= 3` and `<- Drop`.
+    """Parses assignments such as `Limit = 3  Send <- Drop` into `{"Limit": "= 3", "Send": "<- Drop"}`.
 
-    It returns nothing if the text has anything else.
+    The result is empty if the text contains anything other than assignments.
     """
     first, *others = _sections(f"{CONSTANTS} {text}")
     return {} if others else dict(first.assignments)
 
 
 def names_a_module(given: str) -> bool:
-    """Whether what is given to a name applies in one module, as `<- [Lease] Reported` does."""
+    """Returns whether an assignment in a configuration applies in only one module, as `<- [Lease] Reported` does."""
     return re.match(r"\S+ \[ ?\w+ ?\]", given) is not None
 
 
 def refuse_ignored_in(text: str, config: Path | str) -> None:
-    """Raises InputError if a part of a configuration would be skipped, and the verdict be on the rest.
+    """Raises InputError if TLC would silently skip a part of a configuration, and so check less than the user expects.
 
-    `config` is the file of the text, or the name of the model whose table states it.
+    `config` is for the error message. It is the path of the file, or the name of the model whose table supplies the
+    text.
     """
 
     def place(offset: int) -> str:
@@ -221,7 +236,7 @@ def specified_by(config: Path) -> str:
 
 
 def constants_of(config: Path) -> str:
-    """Returns the text of the sections of `config` with the values of the constants."""
+    """Returns the text of the CONSTANTS sections of a `.cfg` file, without comments."""
     return "".join(f"{section.text}\n" for section in _sections(text_of(config)) if section.name == CONSTANTS)
 
 
@@ -231,7 +246,7 @@ def with_properties(text: str, names: Iterable[str]) -> str:
 
 
 def without_sections(text: str, *names: str) -> str:
-    """Returns the text of a configuration without these sections. All else stays on its line."""
+    """Returns the text of a configuration without the named sections. The remaining text keeps its line numbers."""
     for section in reversed(list(_sections(text))):
         if section.name in names:
             text = text[: section.start] + "\n" * section.text.count("\n") + text[section.start + len(section.text) :]
@@ -243,7 +258,10 @@ def without_sections(text: str, *names: str) -> str:
 
 @attrs.frozen(kw_only=True)
 class _Section:
-    """A section. Its `text` has no comments, and runs from the offset `start` to the next section."""
+    """One section of a configuration.
+
+    Its `text` has no comments, and runs from the offset `start` to the next section.
+    """
 
     name: str
     start: int
@@ -253,7 +271,7 @@ class _Section:
 
 
 def _sections(text: str) -> Iterator[_Section]:
-    """Yields the sections of a configuration, which together have all of its words."""
+    """Splits a configuration into its sections. Words outside any section are yielded as sections named `_STRAY`."""
     plain = without_comments(text)
     tokens = list(_TOKEN.finditer(plain))
     words, offsets = [token[0] for token in tokens], [*(token.start() for token in tokens), len(plain)]
@@ -282,9 +300,10 @@ def _sections(text: str) -> Iterator[_Section]:
 
 
 def _assignment(words: Sequence[str], first: int) -> tuple[int, int] | None:
-    """Returns the index of the sign of the assignment that begins at `first`, and that of the next word after it.
+    """Parses the assignment that begins at the token `words[first]`, and returns None if there is none.
 
-    An assignment is `Name {! Name} [(arguments)]`, then `=` or `<-`, then perhaps `[Module]`, and one value.
+    The result has the index of the `=` or `<-`, and the index of the first token after the assignment. An assignment is
+    `Name {! Name} [(arguments)]`, then `=` or `<-`, then perhaps `[Module]`, and one value.
     """
 
     def word(index: int) -> str:
@@ -303,7 +322,11 @@ def _assignment(words: Sequence[str], first: int) -> tuple[int, int] | None:
 
 
 def _after_value(words: Sequence[str], first: int) -> int:
-    """Returns the index after one word, or after all within its brackets. If the words end before, it is too large."""
+    """Returns the index of the token after the value that begins at `words[first]`.
+
+    A value is one token, or everything up to the matching bracket. If the value is incomplete, the result exceeds
+    `len(words)`.
+    """
     depth = 0
     for index in range(first, len(words)):
         depth += (words[index] in ("{", "(", "[")) - (words[index] in ("}", ")", "]"))

@@ -1,8 +1,8 @@
-"""Finds the modules of other people's libraries, such as the CommunityModules and the library of TLAPS.
+"""Finds the modules of third-party TLA+ libraries, such as the CommunityModules and the library of TLAPS.
 
-`VSYNC_TLA_LIBRARY` names their folders and jars, and the jars beside `VSYNC_TLA2TOOLS` count too. No checker is pointed
-at those places. Their modules are copied into one temporary folder, which is searched last, and which differs from them
-in two ways:
+The environment variable `VSYNC_TLA_LIBRARY` names their folders and jars. The jars beside `VSYNC_TLA2TOOLS` count too.
+No checker reads the modules from there. They are copied into one temporary folder, which is searched last, and which
+differs from the originals in two ways:
 
 - It lacks the standard modules. TLAPS has its own `FiniteSets`, `Bags` and `RealTime`, which would displace TLC's.
 - An operator whose text is only a placeholder for Java fails when it is evaluated: see `placeholders`.
@@ -29,7 +29,7 @@ NEWER_TLC: Final = (
 )
 
 _STANDARD: Final = "Bags FiniteSets Integers Naturals Randomization RealTime Reals Sequences TLC Toolbox"
-"""The modules that every TLC has. A newer one has more, in this folder of its jar:"""
+"""The modules that every TLC has. A newer TLC has more, in the folder `_STANDARD_FOLDER` of its jar."""
 _STANDARD_FOLDER: Final = "tla2sany/StandardModules/"
 
 _MISSING: Final = re.compile(r"Cannot find source file for module (\w+)(?: imported in module (\w+))?")
@@ -52,43 +52,55 @@ _SOURCES: Final = {
         f"It comes with newer versions of TLC, and needs their Java, so {SETTING} is no help: {NEWER_TLC}."
     ),
 }
-"""Where a module can be had, by a pattern of its name."""
+"""Advice on where to get a missing module, by a regular expression for the module's name."""
 
 _originals: Final[dict[Path, Path]] = {}
 
 
 def library_folders() -> tuple[Path, ...]:
-    """Returns the folder with the modules of the libraries, if there are any. A process reads them once.
+    """Returns the temporary folder with copies of the third-party libraries' modules, as a tuple of one folder.
 
-    Raises InputError if the setting names something that is neither a folder nor a jar.
+    The tuple is empty if there are no libraries. Each process makes the copies only once. Raises InputError if
+    `VSYNC_TLA_LIBRARY` names something that is neither a folder nor a jar.
     """
     return tuple(Path(copy.name).resolve() for copy in _copies(*_settings()))
 
 
 def library_jars() -> list[Path]:
-    """Returns the jars among the libraries, whose Java a newer TLC can run. Errors: as for `library_folders`."""
+    """Returns the jars of the third-party libraries, whose Java code a newer TLC can run.
+
+    Raises InputError if `VSYNC_TLA_LIBRARY` names something that is neither a folder nor a jar.
+    """
     return [place for place in _places(*_settings()) if place.is_file()]
 
 
 def is_library(folder: Path) -> bool:
-    """Whether the setting names this folder."""
+    """Returns whether `VSYNC_TLA_LIBRARY` names this folder."""
     return any(place.resolve() == folder.resolve() for place in _settings()[0])
 
 
 def may_be_missing(modules: Mapping[str, Module]) -> set[str]:
-    """Returns the further modules that these use, and that not every TLC has. Only the parser knows if one is there."""
+    """Returns the names of modules that `modules` use, but that are neither among them nor standard in every TLC.
+
+    A newer TLC may still have such a module built in. Only its parser can determine whether the module is really
+    missing.
+    """
     return {name for module in modules.values() for name in module.uses} - {*modules, *_STANDARD.split()}
 
 
 def original_of(path: Path) -> Path:
-    """Returns the file of a library that this one is a copy of, such as `Modules.jar/Folds.tla`; or else this one."""
+    """Maps the temporary copy of a library's module back to its original, such as `Modules.jar/Folds.tla`.
+
+    Any other path is returned unchanged.
+    """
     return _originals.get(path, path)
 
 
 def missing_module(output: str, root: str, modules: Iterable[Module] = ()) -> str:
-    """Returns which module the parser has not found for the module `root`, and the remedy; or an empty string.
+    """Turns the TLA+ parser's complaint about a missing module into a message that says how to get the module.
 
-    `modules` are those that were found.
+    Returns an empty string if `output` has no such complaint. `root` names the module that was parsed, and `modules`
+    are the modules that were found.
     """
     missing = _MISSING.search(output)
     if missing is None:
@@ -113,7 +125,7 @@ def _remedy(name: str, modules: Iterable[Module]) -> str:
 
 
 def _settings() -> tuple[tuple[Path, ...], Path | None]:
-    """Returns the places that the environment names, and its jar of TLC."""
+    """Returns the folders and jars in `VSYNC_TLA_LIBRARY`, and the jar in `VSYNC_TLA2TOOLS` (None if that is unset)."""
     named = filter(None, os.environ.get(SETTING, "").split(os.pathsep))
     tools = os.environ.get("VSYNC_TLA2TOOLS")
     return tuple(Path(each).expanduser().absolute() for each in named), Path(tools).absolute() if tools else None
@@ -126,14 +138,17 @@ def _places(named: tuple[Path, ...], tools: Path | None) -> tuple[Path, ...]:
         if not place.is_dir() and not zipfile.is_zipfile(place):
             problem = "is neither a folder nor a jar" if place.exists() else "does not exist"
             raise InputError(f"{SETTING} names {place}, which {problem}: correct it. {os.pathsep!r} separates several")
-    # That folder may be one for all downloads, so what is no jar there is no error.
+    # The folder of TLC's jar may hold unrelated downloads, so an invalid jar there is skipped without an error.
     beside = filter(zipfile.is_zipfile, sorted(tools.parent.glob("*.jar"))) if tools else ()
     return tuple(dict.fromkeys(place for place in (*named, *beside) if "tlc2/TLC.class" not in _entries(place)))
 
 
 @cache
 def _copies(named: tuple[Path, ...], tools: Path | None) -> "tuple[tempfile.TemporaryDirectory[str], ...]":
-    """Copies the modules into a folder, which the cache keeps until the process ends."""
+    """Copies the libraries' modules into a temporary folder, and returns a tuple with that folder.
+
+    The tuple is empty if there are no libraries. The cache holds on to the folder, so it exists until the process ends.
+    """
     places = _places(named, tools)
     if not places:
         return ()

@@ -1,12 +1,12 @@
 """Recognizes a copy of the specification that was made with an earlier release.
 
 Such a copy differs from the bundled specification in files that its author has never touched. Its models still work,
-because it has all their parts. Traces are another matter: their steps, and the constants that vsync gives TLC with
-them, fit only the modules of the same release.
+because the copy has all their modules. But it may be unable to validate traces. A trace's steps, and the constants that
+vsync gives to TLC with them, fit only the modules of the same release.
 
-So the specification's folder has a `release.toml`, with its release and a digest of each module as it was released.
-A copy of the folder takes that along. Copies of releases up to 0.12.0 lack it, so `released.toml` beside this module
-has the digests of each module that one of those has added or changed. That table is complete.
+So the specification's folder has a `release.toml`, with its release and a digest of each module as it was released. A
+copy of the folder includes that file. Copies of releases up to 0.12.0 lack it. For those, `released.toml` beside this
+module has the digest of each module that a release added or changed. That table needs no further entries.
 """
 
 import hashlib
@@ -31,13 +31,16 @@ _Releases = Mapping[str, Mapping[str, str]]
 
 
 def is_released(path: Path) -> bool:
-    """Whether some release had this file, with this name and text."""
+    """Returns whether some release of vsync had a file with this name and content, so that it is not a user's edit."""
     digest = digest_of(path.read_bytes())
     return any(files.get(path.name) == digest for files in _releases_for([path.parent]).values())
 
 
 def edited(files: Iterable[Path]) -> list[Path]:
-    """Returns those of the files that neither the bundled specification nor an earlier one has with the same text."""
+    """Returns the files that the user has written or edited.
+
+    These are the files whose content is neither in the bundled specification nor in that of an earlier release.
+    """
     files = list(files)
     names = {path.name for path in files}
     bundled = (
@@ -52,9 +55,10 @@ def edited(files: Iterable[Path]) -> list[Path]:
 
 
 def library_for_traces(directory: Path) -> tuple[tuple[Path, ...], str]:
-    """Returns the folders of the modules against which runs are validated, and why they are too old, if they are.
+    """Returns the folders of the modules with which to validate traces, and a message if those modules are too old.
 
-    Raises InputError if a module is missing or ambiguous.
+    `directory` has the user's modules. The message is empty if the modules can validate this release's traces. Raises
+    InputError if a module is missing or ambiguous.
     """
     sources = Sources.below(directory if directory.is_dir() else directory.parent)
     library = sources.search_path(module_folders())
@@ -66,7 +70,10 @@ def library_for_traces(directory: Path) -> tuple[tuple[Path, ...], str]:
 
 
 def why_too_old(library: Sequence[Path]) -> str:
-    """Returns why the modules in these folders are too old for today's traces, and the remedy; or else nothing."""
+    """Returns a message if the folders hold a copy of the specification that is too old to validate current traces.
+
+    The message names the copy's release, and says how to renew the copy. It is empty if the copy is not too old.
+    """
     differing = differing_for_traces(library)
     known = _releases_for(library)
     release = _release_of(library, known) if differing else None
@@ -74,7 +81,7 @@ def why_too_old(library: Sequence[Path]) -> str:
         return ""
     then = known[release]
     if all(then.get(path.name) == digest_of(path.read_bytes()) for path in differing):
-        return ""  # these have not changed since that release, so the differences are the author's
+        return ""  # vsync has not changed these modules since that release, so the author has
     older = f"the copy is of an older release, {release.partition('-')[0]}"
     return f"{older}, and cannot check today's traces. {how_to_renew()}"
 
@@ -86,7 +93,10 @@ def how_to_renew() -> str:
 
 @reading_once()
 def differing_for_traces(library: Sequence[Path]) -> dict[Path, Path | None]:
-    """Returns each bundled module that traces need and these folders lack, with the file that is there instead."""
+    """Finds the bundled modules that trace validation needs, and that are missing or different in these folders.
+
+    The result maps the path of each such bundled module to the differing file, or to None if the module is missing.
+    """
     bundled = module_folders(spec_directory())
     roots = [path for name, path in bundled_modules().items() if name.startswith("Trace")]
     differing = {}
@@ -98,7 +108,7 @@ def differing_for_traces(library: Sequence[Path]) -> dict[Path, Path | None]:
 
 
 def digest_of(content: bytes) -> str:
-    """Returns the digest of a file, whichever line ends it has."""
+    """Returns a short hash of a file's content that does not depend on the style of its line endings."""
     return hashlib.blake2b(b"\n".join(content.splitlines()), digest_size=6).hexdigest()
 
 
@@ -114,7 +124,10 @@ def releases() -> _Releases:
 
 
 def _releases_for(folders: Iterable[Path]) -> _Releases:
-    """Returns `releases`, and those that the copies with these folders name."""
+    """Returns the file digests of all known releases.
+
+    These are the releases up to 0.12.0, and those in any `release.toml` in or above the given folders.
+    """
     found = dict(releases())
     above = {each for folder in folders for each in (folder, *folder.resolve().parents)}
     for folder in sorted(above):
@@ -125,7 +138,7 @@ def _releases_for(folders: Iterable[Path]) -> _Releases:
 
 @lru_cache(maxsize=4)
 def _release_in(content: bytes) -> _Releases:
-    """Returns the release and the digests in a `release.toml`. Another program's file of that name has none."""
+    """Parses a `release.toml` into `{release: {file name: digest}}`. Another program's file gives an empty result."""
     import msgspec  # a model outside a copy starts sooner without it
 
     tables = tomllib.loads(content.decode("utf-8-sig"))
@@ -135,7 +148,11 @@ def _release_in(content: bytes) -> _Releases:
 
 
 def _release_of(library: Sequence[Path], known: _Releases) -> str | None:
-    """Returns the release that accounts for the most differences from the bundled modules; of equals, the latest."""
+    """Guesses from which release a copy of the specification was made. Returns None if no known release matches.
+
+    We look at the copy's modules that differ from the bundled ones, and choose the release that had the most of them. A
+    tie goes to the latest release.
+    """
     differences = set()
     for path in bundled_modules().values():
         own = digest_of(next(files_named(path.name, library), path).read_bytes())

@@ -1,10 +1,11 @@
-"""Makes an operator fail when it is evaluated, if its text is only a placeholder for Java.
+"""Makes an operator fail when it is evaluated, if its TLA+ definition is only a placeholder for Java code.
 
-The text of `CSVRead` is `TRUE`, for example, so a TLC without that Java would give a verdict on a file that it has
-never read. One that has the Java does not evaluate the text.
+The definition of `CSVRead` is `TRUE`, for example. A TLC without the Java code would give a verdict on a file that it
+has never read. A TLC that has the Java code does not evaluate the definition, and so is not affected.
 
-People also copy such a module beside their model. There it may be their own, such as a `Json.tla` that computes
-`ToJson` in TLA+. So outside a library, a placeholder is an operator that has arguments and ignores them all.
+People also copy such a module into the folder of their model. But a module there may be their own, such as a `Json.tla`
+that computes `ToJson` in TLA+. So outside a library, an operator counts as a placeholder only if it has arguments and
+ignores them all.
 """
 
 import re
@@ -23,7 +24,10 @@ PLACEHOLDERS: Final = {
     "Statistics": "ChiSquare",
     "SVG": "SVGElemToString NodeOfRingNetwork NodesOfDirectedMultiGraph",
 }
-"""The operators of the CommunityModules whose text is a placeholder. Nothing in a module tells them from the others."""
+"""The operators whose definition is a placeholder, by module.
+
+We list them, since nothing in a module identifies them.
+"""
 _NEEDS_JAVA: Final = (
     "{name} of the module {module} is written in Java, and its text is only a placeholder. It needs a newer TLC in "
     "VSYNC_TLA2TOOLS, with CommunityModules-deps.jar beside that"
@@ -32,9 +36,13 @@ _FAILED_PLACEHOLDER: Final = re.compile(_NEEDS_JAVA.format(name=r"\w+", module=r
 
 
 def with_failing_placeholders(module: "Module", *, is_library: bool = False) -> str:
-    """Returns the text of a module whose placeholders compare a number with the cause, so that TLC's error quotes that.
+    """Returns the text of a module in which each placeholder for Java code is replaced by an expression that fails.
 
-    An `Assert` would count as a violation of the model. All other text keeps its line.
+    The expression compares a number with a string that explains the problem, so that TLC quotes the string in its
+    error. An `Assert` would instead count as a violation of the model. All other text keeps its line number.
+
+    `is_library` says that the module comes from a third-party library. Otherwise it may be the user's own, and only
+    operators that ignore all their arguments are replaced.
     """
     text = module.text
     names = PLACEHOLDERS.get(module.path.stem, "").split()
@@ -48,7 +56,10 @@ def with_failing_placeholders(module: "Module", *, is_library: bool = False) -> 
 
 
 def failed_placeholder(error: str) -> str:
-    """Returns the cause if this error of TLC is that it has evaluated a placeholder; or else an empty string."""
+    """Returns our explanation from an error message of TLC, if the error comes from evaluating a placeholder.
+
+    Returns an empty string for any other error.
+    """
     found = _FAILED_PLACEHOLDER.search(error)
     return found[0] if found else ""
 

@@ -1,11 +1,12 @@
-"""Prunes the modules for Apalache: keeps only the definitions that a model uses, with its overrides substituted.
+"""Prunes a model's modules for Apalache: removes the unused definitions, and substitutes the overrides.
 
-Apalache type-checks every definition that it sees, and replaces `X` by `OVERRIDE_X` only after that. So a definition
-that only TLC needs, or one like `NoMessage == <<>>`, would make it reject the whole model.
+An *override* is a definition `OVERRIDE_X`, which Apalache uses in place of `X`. But Apalache first type-checks every
+definition that it sees. So a definition that only TLC needs, or one like `NoMessage == <<>>`, would make it reject the
+whole model.
 
-Pruning must not change a verdict. So a definition is removed only if its extent is certain, and nothing that remains
-mentions its name. Apalache uses two kinds without any mention, which therefore remain: an override, and a definition
-whose comment has a `@typeAlias`. The main module keeps all its definitions.
+Pruning must not change a verdict. So a definition is removed only if we are sure where it ends, and nothing that
+remains mentions its name. Overrides and definitions whose comment has a `@typeAlias` always remain, because Apalache
+uses them without any mention. The main module keeps all its definitions.
 
 Spec: `spec/checks/apalache/`.
 """
@@ -34,20 +35,26 @@ _DEFINITION: Final = re.compile(
 _INDENTED_LINES: Final = re.compile(r"(?:\n*[ \t]+.*\n)*")
 _OPENS_A_UNIT: Final = re.compile(r"\b(?:ASSUME|ASSUMPTION|AXIOM|COROLLARY|LEMMA|LOCAL|PROPOSITION|THEOREM)$")
 _FURTHER_UNIT: Final = re.compile(r"\bRECURSIVE\b|\N{DELTA EQUAL TO}|(?<!<)<[\d*+]+>")
-"""What `hides_a_unit` does not look for: a declaration of recursion, a definition in Unicode, and a step of a proof."""
+"""Matches what `hides_a_unit` overlooks: a RECURSIVE declaration, a definition in Unicode, or a step of a proof."""
 _PROOF: Final = re.compile(
     r"(?<!<)<(\d+)>(?:(?:(?!\b(?:COROLLARY|LEMMA|PROPOSITION|THEOREM)\b).)*?<\1>)??[\w.]*\s*QED\b", re.DOTALL
 )
-"""The steps of one proof, up to the first QED of their level. An ASSUME among them is no assumption of the module."""
+"""Matches the steps of one proof, up to the first QED of their level.
+
+An ASSUME among these steps is not an assumption of the module.
+"""
 _STRING: Final = re.compile(r'"(?:[^"\\\n]|\\.)*"')
 _FIELD: Final = re.compile(r"(?<=[\[,])\s*\w+\s*(?:\|->|:(?![>=]))")
 _DECLARATION: Final = re.compile(r"\b(?:CONSTANTS?|VARIABLES?)\s+(\w+(?:\s*,\s*\w+)*)")
 _LOCAL: Final = re.compile(r"\bLOCAL\s+(?!INSTANCE\b)(?:(\w+)\s*(?:==|\[|\(\s*\w))?")
-"""A LOCAL definition with its name, which is empty for a symbol such as `++`."""
+"""Matches a LOCAL definition, and captures its name. The name is empty for a symbol such as `++`."""
 
 
 class _Span(NamedTuple):
-    """The offsets of a definition: of its type annotation if it has one, of its first word, and of its end."""
+    """Where a definition is in the text of its module.
+
+    `start` is the offset of its type annotation if it has one, and otherwise equals `first_word`.
+    """
 
     start: int
     first_word: int
@@ -55,9 +62,13 @@ class _Span(NamedTuple):
 
 
 def pruned(main: str, files: Mapping[str, Path], asked: Iterable[str]) -> dict[str, str]:
-    """Returns the texts of a module and of those that it extends, by name. `asked` are used from outside.
+    """Returns the text of the module `main` and of each module that it extends, without the unused definitions.
 
-    Returns none if the model uses an INSTANCE, since that uses definitions without naming them.
+    The keys of the result and of `files` are module names. `asked` names further definitions that have to remain,
+    because they are used from outside the modules.
+
+    The result is empty if the model uses an INSTANCE, which can use definitions without naming them. The modules cannot
+    then be pruned.
     """
     modules = extended(main, {name: _without_theorems(read_module(path)) for name, path in files.items()})
     spans = {name: dict(_removable(module)) for name, module in modules.items()}
@@ -89,7 +100,7 @@ def pruned(main: str, files: Mapping[str, Path], asked: Iterable[str]) -> dict[s
 
 
 def definitions_in(text: str) -> dict[str, str]:
-    """Returns the text of each definition of a module, with the line that gives its type, to be quoted."""
+    """Returns the source text of each definition in a module by name, with its `@type` comment if it has one."""
     texts = {}
     for found in _DEFINITION.finditer(up_to_end(without_comments(text))):
         start, end = found.span()
@@ -111,7 +122,11 @@ def _without_theorems(module: Module) -> Module:
 
 
 def _removable(module: Module) -> Iterator[tuple[str, _Span]]:
-    """Yields the definitions that are units by themselves, and carry no type alias."""
+    """Yields the name and position of each definition in a module that could safely be cut out.
+
+    We skip a definition that is part of something else, such as a named assumption, or whose end is uncertain. We also
+    skip one whose comment has a `@typeAlias`.
+    """
     for name, definition in module.definitions.items():
         end = definition.start + len(definition.body)
         first_word = end - len(module.plain[definition.line_start : end].lstrip())
@@ -132,10 +147,11 @@ def _is_needed(name: str, mentioned: set[str]) -> bool:
 
 
 def _fits(override: str, module: str, place: _Span, modules: Mapping[str, Module]) -> bool:
-    """Whether an override means the same at a place in a module as in the main one.
+    """Returns whether an override can be moved from the main module to the position of the definition that it replaces.
 
-    It must mention nothing that is introduced only later, and nothing to which a LOCAL definition gives another
-    meaning there. A LOCAL symbol counts as mentioned.
+    `override` is the override's text, and `place` is the position in `module`. The override must mean the same there.
+    So it must mention nothing that is introduced only later, and nothing to which a LOCAL definition gives another
+    meaning. Any LOCAL symbol, such as `++`, prevents the move.
     """
     introduced = {name for each in modules.values() for name in each.definitions}
     introduced |= _words(" ".join(names for each in modules.values() for names in _DECLARATION.findall(each.plain)))
@@ -148,9 +164,9 @@ def _fits(override: str, module: str, place: _Span, modules: Mapping[str, Module
 
 
 def _renamed(module: Module, override: _Span, name: str) -> str:
-    """Returns the text of an override under the name that it replaces.
+    """Returns the text of the definition `OVERRIDE_<name>`, renamed to `name`.
 
-    The meaning of a bulleted list depends on its columns, so a body of several lines keeps them.
+    A body of several lines stays in the same columns, because the meaning of a bulleted list depends on them.
     """
     line_start = module.text.rfind("\n", 0, override.first_word) + 1
     definition = module.text[override.first_word : override.end]
@@ -162,7 +178,10 @@ def _renamed(module: Module, override: _Span, name: str) -> str:
 
 
 def _with_definitions(module: Module, spans: Mapping[str, _Span], kept: Mapping[str, str]) -> str:
-    """Returns a module in which each definition of `spans` has its text from `kept`, or is left out."""
+    """Returns the text of a module in which each definition in `spans` is replaced by its text in `kept`.
+
+    A definition that is in `spans` but not in `kept` is removed.
+    """
     text = module.text
     for name, span in sorted(spans.items(), key=lambda item: item[1], reverse=True):
         before, after = text[: span.start], text[span.end :]

@@ -18,16 +18,21 @@ from vsync.modelcheck.tla.library import may_be_missing
 from vsync.modelcheck.tla.tla_source import Module, resolve, up_to_end, without_lets
 
 _STANDARD: Final = ("Nat", "Int", "Real", "Seq", "IsFiniteSet", "Print", "PrintT", "Assert", "JavaTime", "TLCSet")
-"""What a model may set in the standard modules, as in `Nat = {0, 1, 2}`. Those are part of TLC, and are not read."""
+"""The names from TLC's standard modules that a model may set, as in `Nat = {0, 1, 2}`.
+
+We list them, because those modules are built into TLC, and we do not read them.
+"""
 
 
 def refuse_unsettable(
     configuration: Configuration, modules: Mapping[str, Module], root: str, valued: Iterable[str] | None = None
 ) -> None:
-    """Raises InputError if TLC would ignore what a configuration gives to a name.
+    """Raises InputError if TLC would silently ignore an assignment in a configuration.
 
-    After a spelling mistake, for example, it would check other bounds, and report that they hold. Of the names that get
-    a value, only the `valued` ones are examined, by default all.
+    After a spelling mistake, for example, TLC would check other bounds than intended, and report that the model holds.
+
+    `root` names the module that TLC runs. `valued` restricts which assignments with `=` are examined, and None means
+    all of them.
     """
     given = configuration.constants
     settable = cache(partial(settable_names, modules))
@@ -51,7 +56,7 @@ def refuse_unsettable(
 
 
 def no_such_constant(name: str, modules: Mapping[str, Module], root: str) -> str:
-    """Returns the end of the error for a name that cannot be set, with the remedy."""
+    """Returns the part of an error message which says that the module `root` has no constant `name`, and what to do."""
     near = difflib.get_close_matches(name, settable_names(modules, root), n=1)
     hint = f"did you mean {near[0]}?" if near else "correct or remove it"
     if missing := sorted(may_be_missing(modules)):
@@ -60,7 +65,10 @@ def no_such_constant(name: str, modules: Mapping[str, Module], root: str) -> str
 
 
 def settable_names(modules: Mapping[str, Module], root: str) -> set[str]:
-    """Returns the names whose value in a configuration applies wherever the module `root` uses them."""
+    """Returns the constants and definitions that a configuration can set for the module `root`.
+
+    A name is included only if TLC would apply the value to all uses of the name.
+    """
     extended = _extended(modules, root)
     names = set[str](_STANDARD)
     for name, module in modules.items():
@@ -76,7 +84,10 @@ def settable_names(modules: Mapping[str, Module], root: str) -> set[str]:
 
 @lru_cache(maxsize=512)
 def declared_in(plain: str) -> frozenset[str]:
-    """Returns the constants and definitions in the text of a module, without those of a LET."""
+    """Returns the names of a module's constants and definitions, except those inside a LET.
+
+    `plain` is the module's text without comments.
+    """
     text = without_lets(up_to_end(plain))
     constant = r"\w+(?:\s*\([\s_,]*\))?|_\s*\S+?\s*_"
     declared = re.findall(rf"\bCONSTANTS?\s+((?:(?:{constant})\s*,\s*)*\w+)", text)
@@ -86,9 +97,11 @@ def declared_in(plain: str) -> frozenset[str]:
 
 
 def _is_shared(modules: Mapping[str, Module], root: str, owner: str, name: str) -> bool:
-    """Whether a value applies to all uses of a definition that `root` has through an INSTANCE without a name.
+    """Returns whether setting `name` in a configuration affects all its uses, when it comes from an unnamed INSTANCE.
 
-    If its `owner` has constants or variables, `root` gets a copy, and the instantiated modules use the original.
+    `owner` is the module that defines the name, and `root` is the module that TLC runs. If `owner` has constants or
+    variables, `root` gets a copy of the definition, and the configuration sets only that copy. The instantiated modules
+    would still use the original, so the result is then true only if they never use the name.
     """
     definition = resolve(modules, root, name)
     if definition is None or definition.module != owner:

@@ -2,10 +2,11 @@
 
 An author who has edited a module must never get a verdict on another file of the same name. So:
 
-- The author's folders come before the bundled specification, and the libraries of `library` come last.
-  A library that lies within the author's folder is still a library.
-- A copy of the specification is used alone, and a module that it lacks is an error. A directory is a copy if it has one
-  of the specification's modules in its usual folder, such as `node/Lease.tla`. Naming a part of a copy is enough.
+- The author's folders are searched before the bundled specification. Third-party libraries (see the module `library`)
+  are searched last, even if they lie within the author's folder.
+- A copy of the specification is used without the bundled one, and a module that the copy lacks is an error. A directory
+  is a copy if it has one of the specification's modules in its usual folder, such as `node/Lease.tla`. If the author
+  names a subfolder of a copy, the whole copy is used.
 - If two files with different text could be meant, the model is not checked.
 
 TLC, Apalache, the digests and the export all take their search path from here.
@@ -29,16 +30,20 @@ from vsync.modelcheck.tla.library import is_library, library_folders, original_o
 from vsync.modelcheck.tla.tla_source import Module, files_named, modules_used, read_module
 
 _DEPTH_MAX: Final = 3
-"""How far below the top of the specification a folder can be."""
+"""The greatest depth of a folder below the top of the specification."""
 
 
 @attrs.frozen(kw_only=True)
 class Sources:
-    """The folders with an author's modules, in the order in which they are searched.
+    """The folders in which to look for the TLA+ modules of an author's model.
 
-    `copy` is the copy of the specification that they belong to, if any. `nearby` are folders that are not searched,
-    but where the author may expect an edited module to be found. `is_named` says that the author has named the file
-    of the model, which then cannot be mistaken for a model of the same name in another folder.
+    Attributes:
+        folders: The author's folders, in the order in which they are searched.
+        copy: The copy of the specification that the folders belong to, or None.
+        nearby: Folders that are not searched, but in which the author might expect an edited module to be found. A
+            different version of a module there is reported as an error.
+        is_named: Whether the author has named the model's file. The model then cannot be confused with a model of the
+            same name in another folder.
     """
 
     folders: tuple[Path, ...] = ()
@@ -48,12 +53,14 @@ class Sources:
 
     @classmethod
     def below(cls, directory: Path) -> Self:
-        """Returns the sources of the models in a directory and its subdirectories."""
+        """Returns the `Sources` for the models in a directory and its subdirectories."""
         return cls._around(module_folders(directory.resolve()), ())
 
     @classmethod
     def beside(cls, file: Path) -> Self:
-        """Returns the sources of a model that is named by its file."""
+        """Returns the `Sources` for a single model that the author has given as a file, starting with the file's
+        folder.
+        """
         folder = file.parent.resolve()
         patterns = ("[!.]*/" * depth + "*.tla" for depth in range(1, _DEPTH_MAX + 1))
         return cls._around((folder,), sorted({path.parent for each in patterns for path in folder.glob(each)}))
@@ -69,9 +76,11 @@ class Sources:
         return cls(folders=tuple(own), copy=copy, nearby=tuple(filterfalse(is_library, (top.parent, *nearby))))
 
     def search_path(self, library: Sequence[Path] = ()) -> tuple[Path, ...]:
-        """Returns the folders to search: the author's, those of `library` in their order, and that of the libraries.
+        """Returns all folders to search for modules, in order.
 
-        Raises InputError if a library cannot be read.
+        The author's folders come first, then the folders in `library`, and last the folder of the third-party
+        libraries. If the author uses a copy of the specification, the bundled folders are left out. Raises InputError
+        if a third-party library cannot be read.
         """
         given = set(library)
         own = [folder for folder in self.folders if folder not in given]
@@ -99,7 +108,11 @@ class Sources:
         return modules
 
     def _other_versions(self, module: Module, root: Path) -> Iterator[Path]:
-        """Yields the author's files that have the name of a module, but not its text."""
+        """Yields the author's files that could be confused with `module`: they have the same name, but a different
+        text.
+
+        Files that evidently belong to a different model than `root` are left out.
+        """
         for other in files_named(module.path.name, (*self.folders, *self.nearby)):
             if read_module(other).text == module.text:
                 continue
@@ -129,7 +142,11 @@ def bundled_modules() -> Mapping[str, Path]:
 
 
 def _is_checked_in_its_folder(module: Path) -> bool:
-    """Whether a list of models beside a module names it. Unrelated folders may each have a module `MC`."""
+    """Returns whether the `models.toml` in a module's folder mentions the module.
+
+    Such a module has models of its own, and so is not a stray version of another module. For example, unrelated folders
+    may each have a module `MC`.
+    """
     listed = module.with_name("models.toml")
     return listed.is_file() and module.stem in re.findall(r"\w+", read_text(listed))
 
@@ -145,7 +162,9 @@ def _layers() -> list[str]:
 
 
 def _copy_around(folder: Path) -> Path | None:
-    """Returns the copy of the specification that a folder is, or is a part of."""
+    """Returns the top folder of the copy of the specification that contains `folder`, or None if there is no such
+    copy.
+    """
     usual = glob.glob("*/*.tla", root_dir=spec_directory())
     above = (folder, *folder.parents[:_DEPTH_MAX])
     return next((top for top in above if any(os.path.isfile(os.path.join(top, path)) for path in usual)), None)

@@ -1,6 +1,7 @@
 """Reads the outline of TLA+ modules: their definitions, and the modules that they use.
 
-This is no parser. A definition must be the first thing on its line, and ends where the next unit of the module begins.
+This is not a full parser. A definition must be the first thing on its line, and ends where the module's next *unit*
+begins. A unit is a top-level item, such as a definition, a declaration, an assumption or a theorem.
 """
 
 import os
@@ -18,7 +19,7 @@ from vsync.files.text_files import read_text
 from vsync.modelcheck.tla.placeholders import PLACEHOLDERS, with_failing_placeholders
 
 UNNAMED_THEOREM: Final = re.compile(r"^THEOREM\b(?!\s*\w+\s*==).*\n(?:[ \t].*\n)*", re.MULTILINE)
-"""A theorem that nothing can refer to, and that no model checker evaluates."""
+"""Matches a THEOREM without a name. Nothing can refer to such a theorem, and no model checker evaluates it."""
 _COMMENT_PARTS: Final = re.compile(r'"(?:[^"\\\n]|\\.)*"|\(\*|\*\)|\\\*[^\n]*')
 _COMMENT_BRACKETS: Final = re.compile(r"\(\*|\*\)")
 _UNIT: Final = re.compile(
@@ -34,9 +35,9 @@ _OTHER_HEAD: Final = re.compile(
     r"|(?P<prefix>-)\.[ \t]*\w+)\s*+==(?!=)",
     re.MULTILINE,
 )
-"""The head of a definition that is no `Definition`.
+"""Matches the left-hand side of the kinds of definition for which we create no `Definition`.
 
-That is one of a function, of a symbol such as `a ++ b` or `a^+`, or of an operator whose `==` is on a later line.
+These define a function, a symbol such as `a ++ b` or `a^+`, or an operator whose `==` is on a later line.
 """
 _SPELLINGS: Final = (
     ("\\o", "\\circ"),
@@ -52,7 +53,7 @@ _SPELLINGS: Final = (
 _LET_PARTS: Final = re.compile(r'"(?:[^"\\\n]|\\.)*"|LET(?<!\wLET)\b|IN(?<!\wIN)\b')
 _FURTHER_UNIT: Final = re.compile(r"==|\b(?:ASSUME|ASSUMPTION|AXIOM|CONSTANTS?|INSTANCE|VARIABLES?)\b")
 _MENTION: Final = re.compile(r'"(?:[^"\\\n]|\\.)*"|\.\.|\.\w+|[\[,]\s*\w+\s*\|->|(\w+)')
-"""Its group is a name. Strings and the fields of records are matched only to be skipped."""
+"""Matches a name in a formula, and captures it. Strings and the fields of records are matched only to be skipped."""
 _NAMES: Final = r"\s+(\w+(?:\s*,\s*\w+)*)"
 _HEADER: Final = re.compile(rf"-{{4,}}\s*MODULE\s+\w+\s*-{{4,}}(?:\s*EXTENDS{_NAMES})?")
 
@@ -74,7 +75,10 @@ class Definition:
 
 @attrs.frozen(kw_only=True)
 class Module:
-    """A module. In `plain`, comments are spaces."""
+    """The outline of a TLA+ module: its text, the modules that it extends, and its definitions by name.
+
+    `plain` is the text with every comment replaced by spaces, so that offsets are the same in both.
+    """
 
     path: Path
     text: str
@@ -84,19 +88,21 @@ class Module:
 
     @cached_property
     def includes(self) -> tuple[str, ...]:
-        """The modules whose definitions it has under their own names."""
+        """The modules whose definitions this module can use without a prefix, through EXTENDS or an unnamed
+        INSTANCE.
+        """
         return (*self.extends, *re.findall(r"^(?:LOCAL\s+)?INSTANCE\s+(\w+)", self.plain, re.MULTILINE))
 
     @cached_property
     def uses(self) -> tuple[str, ...]:
-        """The modules that it extends, or has an instance of."""
+        """The names of the modules that this module extends or instantiates."""
         return (*self.extends, *re.findall(r"\bINSTANCE\s+(\w+)", self.plain))
 
     @cached_property
     def bodies(self) -> Mapping[str, str]:
-        """The body of each of its definitions, also of a function or a symbol, by its name or symbol.
+        """The body of each definition in this module, by name. Unlike `definitions`, it includes functions and symbols.
 
-        A name that an unnamed INSTANCE replaces has the whole list of substitutions as its body.
+        For `INSTANCE M WITH x <- ...` without a name, the whole list of substitutions counts as the body of `x`.
         """
         bodies = {name: each.body for name, each in self.definitions.items()}
         text = without_lets(up_to_end(self.plain))
@@ -118,12 +124,15 @@ class Module:
 
     @property
     def variables(self) -> tuple[str, ...]:
-        """The variables that it declares itself."""
+        """The variables that this module itself declares, without those of the modules that it extends."""
         units = UNNAMED_THEOREM.sub("", self.plain)  # a theorem may assume a variable of its own
         return tuple(re.findall(r"\w+", " ".join(re.findall(rf"\bVARIABLES?{_NAMES}", units))))
 
     def offset(self, line: int, column: int) -> int:
-        """Returns the offset of a place that TLC names. It counts from 1, with a tab stop at every eighth column."""
+        """Converts a line and a column from a message of TLC into an offset in the module's text.
+
+        TLC counts lines and columns from 1, with a tab stop at every eighth column.
+        """
         start = self._line_starts[line - 1]
         width = 0
         while len(self.text[start : start + width].expandtabs(8)) < column and start + width < len(self.text):
@@ -148,7 +157,10 @@ def without_comments(text: str) -> str:
 
 
 def up_to_end(plain: str) -> str:
-    """Returns a text without what follows its module. TLA+ ignores that, so authors keep old definitions there."""
+    """Cuts off the text that follows the closing `====` of a module.
+
+    TLA+ ignores that text, so authors often leave old definitions there.
+    """
     depth = 0  # a module may contain others
     for mark in re.finditer(r"----\s*MODULE\b|\n[ \t]*====+", plain):
         if mark[0].endswith("MODULE"):
@@ -161,7 +173,11 @@ def up_to_end(plain: str) -> str:
 
 
 def hides_a_unit(formula: str) -> bool:
-    """Whether the body of a definition or a theorem runs on into another unit, such as an indented ASSUME."""
+    """Returns whether the text that we took for one definition or theorem also contains another top-level item.
+
+    That can happen because we do not really parse modules. For example, an indented ASSUME looks like a part of the
+    preceding definition.
+    """
     claim = re.sub(r"^\s*(?:INSTANCE|THEOREM\s+ASSUME\b.*?\bPROVE)\b", "", formula, flags=re.DOTALL)
     return _FURTHER_UNIT.search(without_lets(claim)) is not None
 
@@ -193,7 +209,10 @@ _seen: Final[ContextVar[_Seen]] = ContextVar("seen")
 
 @contextmanager
 def reading_once() -> Iterator[None]:
-    """Within this block, each file is looked for and read only once. A thousand models share most of their modules."""
+    """Caches the modules that are looked up and read inside the `with` block, so that each file is read only once.
+
+    This saves time when many models are processed, because they share most of their modules.
+    """
     token = _seen.set(_seen.get(_Seen()))
     try:
         yield
@@ -202,7 +221,10 @@ def reading_once() -> Iterator[None]:
 
 
 def read_module(path: Path) -> Module:
-    """Returns the outline of the module in a file, whose placeholders fail. Raises OSError if it cannot be read."""
+    """Reads a TLA+ file, and returns its outline. Raises OSError if the file cannot be read.
+
+    Operators that are only placeholders for Java code are rewritten so that they fail (see `placeholders`).
+    """
     modules = _seen.get(_Seen()).modules
     if path not in modules:
         written = outline(path, read_text(path))
@@ -222,7 +244,7 @@ def files_named(name: str, folders: Sequence[Path]) -> Iterator[Path]:
 
 @lru_cache(maxsize=512)
 def outline(path: Path, text: str) -> Module:
-    """Returns the outline of a module with this text."""
+    """Builds the `Module` for a module's text, without reading the file at `path`."""
     plain = without_comments(text)
     header = _HEADER.search(plain)
     return Module(
@@ -266,7 +288,10 @@ def modules_used(root: Path, library: Sequence[Path]) -> dict[str, Module]:
 
 
 def extended(top: str, modules: Mapping[str, Module]) -> dict[str, Module]:
-    """Returns a module, and those of `modules` that it extends, directly or not."""
+    """Returns the module `top` and all that it extends, directly or indirectly, by name.
+
+    Only `modules` are searched.
+    """
     found: dict[str, Module] = {}
     for name in (waiting := [top]):
         if name in modules and name not in found:
@@ -276,9 +301,10 @@ def extended(top: str, modules: Mapping[str, Module]) -> dict[str, Module]:
 
 
 def definitions_behind(name: str, modules: Mapping[str, Module], replacements: Mapping[str, str]) -> Iterator[str]:
-    """Yields the body of a definition and of all that it may use. A name stands for its definitions in all the modules.
+    """Yields the body of the definition `name`, and the bodies of all definitions that it may use.
 
-    `replacements` has the names that take the place of others, which count as well.
+    This errs on the side of too many: a name stands for its definitions in all the modules. `replacements` maps each
+    name that the configuration replaces to the name of its replacement, which is followed as well.
     """
     symbols = {each for module in modules.values() for each in module.bodies if not re.fullmatch(r"\w+", each)}
     seen, waiting = {name}, [name]
@@ -297,7 +323,10 @@ def names_in(formula: str) -> set[str]:
 
 
 def resolve(modules: Mapping[str, Module], module: str, name: str) -> Definition | None:
-    """Returns the definition that a name such as `Deliver` or `Service!Deliver` has in a module, if it has one."""
+    """Looks up a name such as `Deliver` or `Service!Deliver`, as seen from `module`, and returns its definition.
+
+    Returns None if the name is not defined there, or if it names an instance.
+    """
     first, _, rest = name.partition("!")
     for each in (visible := [module]):
         if each not in modules:

@@ -37,12 +37,15 @@ STRING: Final = r'"(?:[^"\\]|\\.)*"'
 _SPACES: Final = re.compile(rf"({STRING})|\s+")
 _GLANCE_MAX: Final = 100
 _NESTING_MAX: Final = 150
-"""Reading a level takes up to four frames, and Python allows a thousand."""
+"""The deepest nesting that we parse. Each level takes up to four stack frames, and Python allows a thousand."""
 _CLOSES: Final = {"<<": ">>", "{": "}", "[": "]", "(": ")"}
 
 
 def function(pairs: Mapping[Value, Value]) -> Value:
-    """Returns the function with these pairs. If it is empty or has the domain 1..n, it is a sequence."""
+    """Returns the Python value for the TLA+ function with these pairs of argument and result.
+
+    This is a tuple if the domain is empty or 1..n, because such a function is a sequence. Otherwise it is a `Function`.
+    """
     if set(pairs) == set(range(1, len(pairs) + 1)):
         return tuple(pairs[place] for place in range(1, len(pairs) + 1))
     return Function(pairs)
@@ -54,7 +57,10 @@ def record(**fields: Value) -> Function:
 
 
 def as_text(value: Value) -> str:
-    """Returns a value for a message: much as in TLA+, with the elements of sets and functions sorted by their text."""
+    """Formats a value for a message, much as TLA+ would.
+
+    The elements of sets and functions are sorted by their text.
+    """
     match value:
         case bool():
             return str(value).upper()
@@ -69,7 +75,7 @@ def as_text(value: Value) -> str:
 
 
 def escaped(string: str) -> str:
-    """Returns a string as TLA+ writes it, for a sentence: without quotes, and with `\\n` for a newline."""
+    """Escapes newlines, tabs and backslashes in a string as TLA+ does, but adds no quotes."""
     return string.translate(_ESCAPES)
 
 
@@ -79,9 +85,11 @@ def on_one_line(text: str) -> str:
 
 
 def differences(one: Value, other: Value, path: tuple[Value, ...] = ()) -> Iterator[tuple[Value, Value, Value]]:
-    """Yields where two values differ: the arguments that lead there, and what each has there, or None.
+    """Yields `(path, part of one, part of other)` for each position at which two nested values differ.
 
-    An inner sequence differs as a whole, unless it is too long to be read at a glance.
+    The path has the keys and 1-based indices that lead to the position. A part is None if that value lacks the
+    position. Short nested sequences are reported whole, and not element by element, because they can be read at a
+    glance.
     """
     if one == other:
         return
@@ -102,10 +110,10 @@ def texts_of_state(text: str) -> dict[str, str]:
 
 
 def read_state(text: str) -> dict[str, Any]:
-    """Returns the value of each variable in a state of TLC.
+    """Parses a state that TLC has printed, and returns the value of each variable.
 
-    TLC writes a large set as its formula, such as `SUBSET 1..20`. A value that has one stays text, and so does one that
-    nests too deeply.
+    TLC prints a large set as a formula, such as `SUBSET 1..20`. A value that contains such a formula, or that nests too
+    deeply, is returned as text.
     """
     state: dict[str, Any] = {}
     for name, value in texts_of_state(text).items():
@@ -117,12 +125,12 @@ def read_state(text: str) -> dict[str, Any]:
 
 
 def read_value(text: str) -> Any:
-    """Returns the value of a text in TLC's notation. Raises InputError if it has none."""
+    """Parses a value in TLC's notation into a Python value. Raises InputError if the text cannot be parsed."""
     return _Reader(text).whole()
 
 
 class _Reader:
-    """Reads one value, word by word."""
+    """A recursive-descent parser for one value in TLC's notation."""
 
     def __init__(self, text: str) -> None:
         self._text = text
@@ -131,7 +139,10 @@ class _Reader:
         self._next = next(self._words, None)
 
     def _split(self) -> Iterator[tuple[str, Any]]:
-        """Yields each word with its kind: "mark" for brackets and other symbols, else "value"."""
+        """Yields each token as a pair of its kind and its content.
+
+        The kind is "mark" for punctuation, or else "value".
+        """
         position, end = 0, len(self._text.rstrip())
         while position < end:
             word = _WORD.match(self._text, position)
@@ -155,7 +166,7 @@ class _Reader:
         return value
 
     def _value(self) -> Any:
-        """Reads a value, which may be a function written as pairs."""
+        """Parses a value, which may be a function in the notation `a :> 1 @@ b :> 2`."""
         self._depth += 1
         if self._depth > _NESTING_MAX:
             raise InputError(f"TLC's value {self._text[:100]!r} nests more than {_NESTING_MAX} levels deep: flatten it")
@@ -213,7 +224,7 @@ class _Reader:
         return word
 
     def _takes(self, mark: str) -> bool:
-        """Skips this mark if it comes next, and returns whether it did."""
+        """Consumes the next token if it is this punctuation mark, and returns whether it did."""
         if self._next != ("mark", mark):
             return False
         self._take()
