@@ -162,7 +162,7 @@ class CompactTrace:
         self._installs: dict[tuple[Any, ...], Installed] = {}  # by group, number and members of a view
         decoder, cleared, count = RowDecoder(), 0, 0
         for first, rows, objects in reader.rows(decoder):
-            self._enter(reader, decoder.classes, first, rows, objects)
+            self._add_rows(reader, decoder.classes, first, rows, objects)
             if first > cleared + max(CACHED_LINES_MAX, len(self._numbers)):
                 self._empty_cache(count)
                 cleared, count = first, len(self.sender)
@@ -242,7 +242,7 @@ class CompactTrace:
                 column.messages, column.lines = of.between(0, end), of.lines[: of.before(end)]
         return other
 
-    def _enter(
+    def _add_rows(
         self,
         reader: TraceReader,
         classes: dict[str, type[Row]],
@@ -289,7 +289,7 @@ class CompactTrace:
                 elif type(row) is multicast:
                     log, names, name = running[row.process], numbers[row.group], row.message
                     column = log.sent
-                    route_number = known[row.group, row.primitive] if row.to is None else self._listed(row)
+                    route_number = known[row.group, row.primitive] if row.to is None else self._route_of_list(row)
                     if type(name) is not str or not name:
                         raise KeyError
                     count = len(reported_sender)
@@ -329,7 +329,7 @@ class CompactTrace:
             if isinstance(event, Stepped):
                 self.has_steps = True
             elif event and not isinstance(event, Moved):
-                self._take(event, fields)
+                self._add_event(event, fields)
 
     def _empty_cache(self, first: int) -> None:
         """Empties the cache that maps the names of recent messages to their numbers.
@@ -383,7 +383,7 @@ class CompactTrace:
         else:
             self.duplicates.append(m)
 
-    def _listed(self, row: Row) -> int:
+    def _route_of_list(self, row: Row) -> int:
         if type(row.to) is not list or row.group is not None:
             raise KeyError
         to, primitive = tuple(row.to), _PRIMITIVES[row.primitive]
@@ -395,13 +395,13 @@ class CompactTrace:
         number = self._route_numbers[route] = len(self.routes) - 1
         return number
 
-    def _take(self, event: ServiceEvent, fields: dict[str, Any]) -> None:
+    def _add_event(self, event: ServiceEvent, fields: dict[str, Any]) -> None:
         log = self.logs.get(event.process)
         if log is None:
             log = self.logs[event.process] = self._running[event.process] = Log(event.process, len(self.logs))
             log.gaps = self.gaps_without_log.pop(log.name, [])
         if isinstance(event, (Delivered, Multicasted, ToldSafe)):
-            self._mention(event, fields, log)
+            self._add_message_event(event, fields, log)
             return
         self.kinds[event.kind] += 1
         if isinstance(event, (Marked, JoinAsked)):
@@ -421,7 +421,7 @@ class CompactTrace:
             elif isinstance(event, Crashed):
                 del self._running[log.name]
 
-    def _mention(self, event: Delivered | Multicasted | ToldSafe, fields: dict[str, Any], log: Log) -> None:
+    def _add_message_event(self, event: Delivered | Multicasted | ToldSafe, fields: dict[str, Any], log: Log) -> None:
         group, count = event.group or None, len(self.reported_sender)
         if group not in self._numbers:
             self._numbers[group], self._default_routes[group] = {}, self.number_of(Route(event.group))

@@ -723,7 +723,7 @@ class TraceReader(JsonLines):
 
     def _name(self, fields: dict[str, Any], key: str) -> str:
         value = fields.get(key)
-        if (not isinstance(value, str) or not value) and not (value := _numbered(value)):
+        if (not isinstance(value, str) or not value) and not (value := _name_from_integer(value)):
             self._refuse_value(fields, key, "a non-empty string")
         return sys.intern(value)
 
@@ -738,7 +738,9 @@ class TraceReader(JsonLines):
         if isinstance(value, list) and {*map(type, value)} <= {str} and "" not in value:
             return tuple(value)
         names = (
-            [name if isinstance(name, str) else _numbered(name) for name in value] if isinstance(value, list) else []
+            [name if isinstance(name, str) else _name_from_integer(name) for name in value]
+            if isinstance(value, list)
+            else []
         )
         if not names or not all(names):
             self._refuse_value(fields, key, "a list of strings")
@@ -775,7 +777,7 @@ def _without_null(fields: dict[str, Any]) -> dict[str, Any]:
     return {key: value for key, value in fields.items() if value is not None}
 
 
-def _numbered(value: Any) -> str:
+def _name_from_integer(value: Any) -> str:
     """Converts an integer to the name that it stands for, such as 7 to "7". Returns "" for any other value."""
     return str(value) if isinstance(value, int) and not isinstance(value, bool) else ""
 

@@ -140,7 +140,7 @@ class _Joiner:
         The file may contain several logs, each with its own header.
         """
         before = self.written
-        log = self._begin(name, _of_a_node(name, reader.header), before + 1)
+        log = self._begin(name, _refuse_joined(name, reader.header), before + 1)
         for line, fields in reader.objects():
             if fields.get("format") == FORMAT:
                 self._finish(name, log, reader, is_last=False)
@@ -254,7 +254,7 @@ def _opened(name: str, path: Path) -> Iterator[TraceReader]:
         raise
 
 
-def _of_a_node(name: str, header: Header) -> Header:
+def _refuse_joined(name: str, header: Header) -> Header:
     """Returns `header` unchanged, but raises InputError if it belongs to a joined trace and not to a single log."""
     if JOINED in header.configuration:
         raise InputError(f"{name}: this is a merged trace, not the log of a node: leave it out")

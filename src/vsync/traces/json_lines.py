@@ -94,7 +94,7 @@ class JsonLines:
             yield self._line, data + self._read(self._stream.readline, LINE_BYTES_MAX + 1)
 
     def _chunks_of(self, done: int, data: bytes) -> Iterator[tuple[int, list[dict[str, Any]]]]:
-        if objects := self._at_once(data):
+        if objects := self._decode_block(data):
             yield done + 1, objects
             self._line = done + len(objects)
             return
@@ -126,7 +126,7 @@ class JsonLines:
             self._has_half_a_line = True
             return None
 
-    def _at_once(self, data: bytes) -> list[dict[str, Any]]:
+    def _decode_block(self, data: bytes) -> list[dict[str, Any]]:
         """Decodes a block of lines on the fast path, and returns their JSON objects.
 
         Returns an empty list if a line is blank or invalid, or may have a duplicate key. The caller must then parse the

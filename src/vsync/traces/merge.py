@@ -59,7 +59,7 @@ class _Merger:
         """Yields the events that are still waiting at the end of the input."""
         senders = self._senders()
         while self._queues:
-            yield self._released(self._pop(self._let_through(senders)))
+            yield self._released(self._pop(self._process_to_unblock(senders)))
             yield from self._drain()
 
     def _senders(self) -> dict[MessageKey, str]:
@@ -74,7 +74,7 @@ class _Merger:
                     senders[event.group, event.message] = process
         return senders
 
-    def _let_through(self, senders: dict[MessageKey, str]) -> str:
+    def _process_to_unblock(self, senders: dict[MessageKey, str]) -> str:
         """Chooses the process whose first buffered event is released without its multicast, when all events are stuck.
 
         `senders` gives the sender of each multicast that is still buffered. The module's docstring has the order of

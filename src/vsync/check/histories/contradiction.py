@@ -98,7 +98,7 @@ class _Test:
         if not required:
             return False
         end = max(each.completed for each in required)
-        used = [each for each in self._useful(required) if each.invoked < end]
+        used = [each for each in self._relevant_operations(required) if each.invoked < end]
         model, must = projected(self._model, used, required), {*required}
         events: list[tuple[float, Operation]] = [(each.invoked, each) for each in used]
         events += [(each.completed, each) for each in used if each.completed <= end]
@@ -127,7 +127,7 @@ class _Test:
                 return True
         return False
 
-    def _useful(self, required: Sequence[Operation]) -> list[Operation]:
+    def _relevant_operations(self, required: Sequence[Operation]) -> list[Operation]:
         """Return the ``required`` operations, and the optional operations that could help to linearize them.
 
         An optional read cannot help, since it changes nothing. Nor can an optional enqueue of an element that no

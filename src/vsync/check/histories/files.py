@@ -105,7 +105,7 @@ def check_jepsen(
     request = request_for(model, initial, budget, (allow,) if isinstance(allow, str) else allow, ends_early)
     if not Path(path).exists():
         raise InputError(f"there is no history at {path}")
-    name, report = _deciding(_report_all(str(path), request))
+    name, report = _with_worst_verdict(_report_all(str(path), request))
     headline = f"{name}: {report.verdict.reason}" if report.verdict.reason else name
     return attrs.evolve(report.verdict, reason="\n  ".join([headline, *report.notes]))
 
@@ -118,7 +118,7 @@ def check_histories(
     If there are several histories, the result describes the one with the worst verdict.
     """
     reports = _report_all(path, request_for(model, initial, budget, allow, ends_early))
-    name, report = _deciding(reports)
+    name, report = _with_worst_verdict(reports)
     notes = [*report.operations, *report.notes]
     if len(reports) > 1:
         notes.insert(0, f"Of {len(reports)} histories, this is the result for {name}.")
@@ -162,9 +162,9 @@ def report_file(name: str, path: Path, request: Request, *, with_spec: bool = Fa
     problems: tuple[type[Exception], ...] = (InputError, *unreadable())
     unchecked = UNCHECKED
     try:
-        if _is_ours(path):
+        if _has_vsync_format(path):
             unchecked = NAME
-            return _check_ours(name, path, request, with_spec=with_spec)
+            return _check_vsync_format(name, path, request, with_spec=with_spec)
         if request.model:
             unchecked = workload_named(request.model).property
         if with_spec and unchecked != NAME:
@@ -175,7 +175,7 @@ def report_file(name: str, path: Path, request: Request, *, with_spec: bool = Fa
         return Report(verdict=Verdict(property=unchecked, status="undecided", reason=reason))
 
 
-def _is_ours(path: Path) -> bool:
+def _has_vsync_format(path: Path) -> bool:
     if path.is_dir():  # a run of Jepsen without a history
         return False
     with opened(path, may_be_cut=True) as file:
@@ -185,7 +185,7 @@ def _is_ours(path: Path) -> bool:
     return f'"{FORMAT}"'.encode() in start
 
 
-def _check_ours(name: str, path: Path, request: Request, *, with_spec: bool) -> Report:
+def _check_vsync_format(name: str, path: Path, request: Request, *, with_spec: bool) -> Report:
     """Check a history file in vsync's own format for linearizability. Raises InputError if it cannot be checked."""
     if request.model not in MODELS:
         raise InputError(f"a history of vsync needs --model with one of {', '.join(MODELS)}")
@@ -218,7 +218,7 @@ def _report_all(path: str, request: Request) -> dict[str, Report]:
         return {name: report_file(name, file, request) for name, file in files}
 
 
-def _deciding(reports: Mapping[str, Report]) -> tuple[str, Report]:
+def _with_worst_verdict(reports: Mapping[str, Report]) -> tuple[str, Report]:
     """Return the name and the report of the history with the worst verdict.
 
     Violated is worse than undecided, which is worse than holds. Among equal verdicts, the first history is chosen.

@@ -47,7 +47,7 @@ def late_start_notes(
         return [f"{_LATE}, after that element was added. {remedy}."] if is_unexpected else []
     operations = by_key(history)[witness.key]
     with contextlib.suppress(*MISFITS), evidence_optional():
-        states = {hashable(each): each for each in islice(_suggested(model, operations, witness), TRIED_MAX)}
+        states = {hashable(each): each for each in islice(_guessed_states(model, operations, witness), TRIED_MAX)}
         for state in states.values():
             if state is not None and check(operations, state):
                 return [_note(state, witness.key)]
@@ -62,7 +62,7 @@ def _note(state: Any, key: Any) -> str:
     return f"{_LATE}: key {shorten(key)} holds if it starts at {shorten(state)}. {option} says that of all keys."
 
 
-def _suggested(model: str, operations: Sequence[Operation], witness: Operation) -> Iterator[Any]:
+def _guessed_states(model: str, operations: Sequence[Operation], witness: Operation) -> Iterator[Any]:
     """Yield guesses of a key's initial state, derived from the results of its operations, the likeliest guess first.
 
     ``witness`` is the operation whose result violates the model.
@@ -75,12 +75,14 @@ def _suggested(model: str, operations: Sequence[Operation], witness: Operation) 
         taken = (each.result for each in succeeded if each.action == "dequeue" and each.result is not None)
         yield tuple(element for element in taken if hashable(element) not in enqueued)
     elif model in ("counter", "pn-counter"):
-        yield from _of_counter(operations, succeeded, witness)
+        yield from _guessed_counts(operations, succeeded, witness)
     elif model in ("register", "map"):
-        yield from _of_value(operations, succeeded)
+        yield from _guessed_values(operations, succeeded)
 
 
-def _of_counter(operations: Sequence[Operation], succeeded: Sequence[Operation], witness: Operation) -> Iterator[int]:
+def _guessed_counts(
+    operations: Sequence[Operation], succeeded: Sequence[Operation], witness: Operation
+) -> Iterator[int]:
     """Yield two guesses of a counter's initial value.
 
     The first guess is the least value for which no read is too high. The second guess would make the result of
@@ -94,7 +96,7 @@ def _of_counter(operations: Sequence[Operation], succeeded: Sequence[Operation],
     yield witness.result - sum(acknowledged)
 
 
-def _of_value(operations: Sequence[Operation], succeeded: Sequence[Operation]) -> Iterator[Any]:
+def _guessed_values(operations: Sequence[Operation], succeeded: Sequence[Operation]) -> Iterator[Any]:
     """Yield guesses of the initial value of a register or a map's key: the values that the early operations observed.
 
     An operation is early if it starts before any write, put or delete has ended.
@@ -107,10 +109,10 @@ def _of_value(operations: Sequence[Operation], succeeded: Sequence[Operation]) -
         if each.action == "cas" and each.result:
             yield each.argument[0]
         elif each.action in ("read", "swap", "get", "setdefault") and each.result is not None:
-            yield _before(each.result, appended)
+            yield _without_appended(each.result, appended)
 
 
-def _before(value: Any, appended: Sequence[Any]) -> Any:
+def _without_appended(value: Any, appended: Sequence[Any]) -> Any:
     """Return what ``value`` was before the appends, by stripping the pieces in ``appended`` from its end."""
     pieces = [each for each in appended if each]
     while last := next((each for each in reversed(pieces) if value[-len(each) :] == each), None):

@@ -226,7 +226,7 @@ class _Search:
         first = self._known[self._longest.first]
         stuck, prefix = self._wrong_result() or (first, self._longest)
         self._model = self._exact
-        prefix = self._repeated(prefix)
+        prefix = self._replayed(prefix)
         previous = prefix.last or stuck
         _, expected = self._step(prefix.state, stuck)
         changes: list[_Change] = []  # the latest first
@@ -242,7 +242,7 @@ class _Search:
         reason = f"no order explains {stuck}; after the longest order, the model returns {shorten(expected)}"
         return attrs.evolve(violated(NAME, reason, [*shown, previous, first, stuck]), unexplained=stuck)
 
-    def _repeated(self, prefix: _Prefix) -> _Prefix:
+    def _replayed(self, prefix: _Prefix) -> _Prefix:
         """Replay the operations of ``prefix``, and return an equal prefix that has the model's exact states.
 
         The search may have used a simplified model, which merges states that no result distinguishes.

@@ -37,7 +37,7 @@ def projected(model: Model, operations: Sequence[Operation], checked: Sequence[O
         if not all(isinstance(pair, list) and pair for pair in pairs):
             return model
         values = {hashable(each.result) for each in checked} | {hashable(pair[0]) for pair in pairs}
-        return _keeping(model, lambda state: hashable(state) in values)
+        return _merging_unobserved(model, lambda state: hashable(state) in values)
     if model.step is KEY_VALUE.step:
         texts = sorted(each.result for each in checked if type(each.result) is str)
         others = [each.result for each in checked if type(each.result) is not str]
@@ -55,11 +55,11 @@ def projected(model: Model, operations: Sequence[Operation], checked: Sequence[O
             return type(state) is not int or is_added_to or state in numbers
 
         is_added_to = any(each.action == "append" for each in operations)
-        return _keeping(model, is_observed)
+        return _merging_unobserved(model, is_observed)
     return model
 
 
-def _keeping(model: Model, is_observed: Callable[[Any], bool]) -> Model:
+def _merging_unobserved(model: Model, is_observed: Callable[[Any], bool]) -> Model:
     """Wrap ``model`` so that all states for which ``is_observed`` is false are merged into one placeholder state."""
 
     def step(state: Any, action: str, argument: Any) -> tuple[Any, Any]:

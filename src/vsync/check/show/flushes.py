@@ -38,7 +38,7 @@ def flushes_in(lines: Iterable[object]) -> list[Flush]:
                     running[process, group] = flush
         elif isinstance(event, Installed | Left | Crashed):
             process, site = event.process, event.process.rpartition(".")[0]
-            ended = [key for key in memberships[process] if _concerns(event, *key)]
+            ended = [key for key in memberships[process] if _ends_flush(event, *key)]
             for key in ended:
                 if key in running:
                     running.pop(key).ends = event.line
@@ -50,6 +50,6 @@ def flushes_in(lines: Iterable[object]) -> list[Flush]:
     return found
 
 
-def _concerns(event: Installed | Left | Crashed, process: str, group: str) -> bool:
+def _ends_flush(event: Installed | Left | Crashed, process: str, group: str) -> bool:
     """Returns whether `event`, which happened at `process` or at its site, ends that process's flush in `group`."""
     return isinstance(event, Crashed) or event.process != process or event.group == group

@@ -212,7 +212,7 @@ class History:
     def _is_folded(self, item: Item) -> bool:
         return (item.packet if isinstance(item, Sending) else item) in self._folded
 
-    def _is_silent(self, item: Item | None) -> bool:
+    def _is_undrawn_note(self, item: Item | None) -> bool:
         """Returns whether `item` is a note that appears only in the caption, and is not drawn in the diagram.
 
         That is so if its label is empty. It is also so for a note about a held-back message if outgoing arrows need the
@@ -220,7 +220,7 @@ class History:
         """
         if not isinstance(item, Note):
             return False
-        return item.label == "" or bool(item.held_back and self._directions(item.process))
+        return item.label == "" or bool(item.held_back and self._sending_sides(item.process))
 
     def _item(self, item: Item, following: Item | None, start: int) -> None:
         seat = self._seats[process_of(item)]
@@ -230,7 +230,7 @@ class History:
             if at != x or not before:
                 self._last[seat] = at, item
             return
-        if type(item) is Note and self._is_silent(item):
+        if type(item) is Note and self._is_undrawn_note(item):
             return
         # What an arrival causes at once stands at the tip of its arrow.
         if not (type(before) is Packet and before.fate == "arrived" and type(item) not in (Packet, Installed)):
@@ -292,7 +292,7 @@ class History:
         if (seat, text) not in self._origins:
             colour = f"f{self._model.colour_of(packet.messages[0])}" if packet.messages else "muted"
             x = max(x, self._taken[seat] + NEXT)
-            x, label, left, right = self._label(seat, before, x, text, colour, self._directions(packet.source))
+            x, label, left, right = self._label(seat, before, x, text, colour, self._sending_sides(packet.source))
             self._taken[seat] = self._origins[seat, text] = x
             place = f'data-step="{self._place}" transform="translate({x} {self._ys[seat]})"'
             svg = f'<g class="sending" {place}><circle class="{colour}" r="3.5"/>{label}</g>'
@@ -300,7 +300,7 @@ class History:
         self._sent[packet] = self._origins[seat, text]
         return x
 
-    def _directions(self, process: str) -> Collection[int]:
+    def _sending_sides(self, process: str) -> Collection[int]:
         """Returns the sides of a process's line (-1 above, 1 below) towards which it sends packets in the current
         step.
         """
@@ -322,8 +322,8 @@ class History:
         if packet.fate == "lost":
             return self._loss(packet, sent, x)
         # The mark that will stand at the tip of the arrow needs room for its label.
-        if isinstance(following, _LABELLED) and following.process == packet.to and not self._is_silent(following):
-            x, _, _ = self._room(to, packet, x, self._label_of(following), _BUSY_NOWHERE)
+        if isinstance(following, _LABELLED) and following.process == packet.to and not self._is_undrawn_note(following):
+            x, _, _ = self._find_room(to, packet, x, self._label_of(following), _BUSY_NOWHERE)
         self._arrow(packet, sent, x, 1)
         return x
 
@@ -419,7 +419,7 @@ class History:
             title = text if isinstance(item, Multicasted) else str(sentence_of(item, model))
             colour = model.colour_of(message) if message else None
             if isinstance(item, Multicasted):
-                busy = self._directions(item.process)
+                busy = self._sending_sides(item.process)
                 if model.names.by_node and not model.has_trace:
                     self._calls.add(item.message)
             elif isinstance(item, Stated):  # the members of a view have one state, which is written once
@@ -451,7 +451,9 @@ class History:
         self.shapes.append((MARKS, left, right + 16, *pieces))
         return x
 
-    def _room(self, seat: int, before: Item | None, x: int, text: str, busy: Collection[int]) -> tuple[int, int, int]:
+    def _find_room(
+        self, seat: int, before: Item | None, x: int, text: str, busy: Collection[int]
+    ) -> tuple[int, int, int]:
         """Finds room for a label beside the line `seat`, at `x` or to the right of it.
 
         Returns the x position, the side of the line (-1 above, 1 below), and how far the label extends to the left of
@@ -484,7 +486,7 @@ class History:
         Returns the chosen x position, the SVG relative to that position, and the x positions of the label's left and
         right ends.
         """
-        x, side, reach = self._room(seat, before, x, text, busy)
+        x, side, reach = self._find_room(seat, before, x, text, busy)
         svg, left, right = beside(text, self._label_width, classes, side, reach if side in busy else None)
         self._free[seat, side] = x + right
         return x, svg, x + left, x + right

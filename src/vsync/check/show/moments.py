@@ -170,7 +170,7 @@ class _Clock:
                 cause = sent_at[messages[line]] if kind >= DELIVERED else NO_LINE
                 if kind == RARE or line in unusual:
                     cause = NO_LINE if line in self._unconstrained else cause
-                    if moment[cause] != _UNKNOWN and (now := self._of_unusual(process, line, now)) == _UNKNOWN:
+                    if moment[cause] != _UNKNOWN and (now := self._constrained_moment(process, line, now)) == _UNKNOWN:
                         break
                 caused_at = moment[cause]
                 if caused_at >= now:
@@ -202,7 +202,7 @@ class _Clock:
             if latest != _NEVER:
                 moment[line] = latest - 1
 
-    def _of_unusual(self, process: int, line: int, least: int) -> int:
+    def _constrained_moment(self, process: int, line: int, least: int) -> int:
         """Returns the moment of an event that may have additional constraints, such as an install that shares its
         moment.
 

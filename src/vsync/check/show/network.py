@@ -34,7 +34,7 @@ Ends = tuple[int, int]
 """The seats of a sender and a receiver."""
 
 
-_Use = tuple[Ends, tuple[Size, ...], bool, bool]
+_LinkUse = tuple[Ends, tuple[Size, ...], bool, bool]
 """The properties of a link that determine the layout.
 
 They are the seats at its ends, the sizes of its packets' labels, whether it is paused, and whether it has only
@@ -58,7 +58,7 @@ class _Traffic(Struct):
     Each comes with its index in the link's queue (or `LOST`), and its pill.
     """
 
-    use: _Use
+    use: _LinkUse
     link: str  # as the value of an attribute
     packets: list[tuple[Packet, int, _Pill]]
     in_flight: int
@@ -102,7 +102,7 @@ class Network:
                 self._traffic[ends] = traffic
             elif self._traffic.pop(ends, None):
                 layers[_name(ends)] = ""
-        key = frozenset([traffic.use for traffic in self._traffic.values()]), self._running(processes)
+        key = frozenset([traffic.use for traffic in self._traffic.values()]), self._seats_with_idle_links(processes)
         if (layout := self._layouts.get(key)) is None:
             layout = self._layouts[key] = self._lay_out(sorted(key[0]), key[1])
         for ends, places in layout.places:
@@ -136,7 +136,7 @@ class Network:
         self._lost, self._held = lost, held
         return changed
 
-    def _running(self, processes: dict[int, ProcessState]) -> tuple[int, ...]:
+    def _seats_with_idle_links(self, processes: dict[int, ProcessState]) -> tuple[int, ...]:
         """Returns the seats of the members whose links are drawn even when idle.
 
         With many processes, the result is empty.
@@ -181,7 +181,7 @@ class Network:
         """
         return cut_among(name, self._model.seats, TIGHT_LABEL_WIDTH - width_of(" →", SMALL, bold=True), SMALL)
 
-    def _lay_out(self, uses: Sequence[_Use], running: tuple[int, ...]) -> _Layout:
+    def _lay_out(self, uses: Sequence[_LinkUse], running: tuple[int, ...]) -> _Layout:
         places = []
         for (ends, _, is_held, _), points in zip(uses, self._find_places(uses), strict=True):
             (x1, y1), _, (x2, y2) = route = self._route(*ends)
@@ -192,7 +192,7 @@ class Network:
         lines = (*(f'<path class="rule" d="{path}"/>' for path in idle), *map(self._link, uses))
         return _Layout("".join(lines), places)
 
-    def _find_places(self, uses: Sequence[_Use]) -> list[list[Point]]:
+    def _find_places(self, uses: Sequence[_LinkUse]) -> list[list[Point]]:
         """Chooses positions along the links for the labels of the packets, and returns the centres for each link.
 
         The first packet of each link is placed first, because it is the next to arrive, and it always gets a position.
@@ -233,7 +233,7 @@ class Network:
         is_on_stage = box.top >= 0 and box.bottom <= self.seating.height
         return is_on_stage and not box.meets(_around(route.end, 12)) and not any(map(box.meets, taken))
 
-    def _link(self, use: _Use) -> str:
+    def _link(self, use: _LinkUse) -> str:
         ends, _, is_held, has_only_acknowledgements = use
         _, control, (x, y) = route = self._route(*ends)
         return (

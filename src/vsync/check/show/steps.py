@@ -191,7 +191,7 @@ def steps_of_events(
             # In a trace with a cycle, a delivery may come first. No arrow can point there.
             is_earlier = moment.get(multicasts[0].line, moment[event.line]) < moment[event.line]
             if is_earlier and (sender := names.of(multicasts[0].process)) != shown.process:
-                packet = _way(sender, multicasts[0].line, shown)
+                packet = _invented_packet(sender, multicasts[0].line, shown)
                 sendings[moment[packet.sent]].append(Sending(packet))
                 at[moment[event.line]].append(packet)
         at[moment[event.line]].append(shown)
@@ -254,7 +254,7 @@ def _add_flushes(
                 step.items.append(Note(process=process, text="has flushed", label=""))
 
 
-def _way(sender: str, line: int, delivery: Delivered) -> Packet:
+def _invented_packet(sender: str, line: int, delivery: Delivered) -> Packet:
     return Packet(
         source=sender,
         to=delivery.process,

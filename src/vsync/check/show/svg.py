@@ -60,7 +60,7 @@ def as_file(
         sheet.add_stage(stage)
         sheet.write(caption, "", NORMAL)
         sheet.add_history(history, model, now)
-    for text, classes in (*_changes(model, steps), *_argument(explanation)):
+    for text, classes in (*_changes(model, steps), *_explanation_lines(explanation)):
         sheet.write(text, classes, NORMAL)
     width, height = sheet.width, sheet.y + MARGIN
     return (
@@ -124,7 +124,7 @@ def _changes(model: Model, steps: Collection[int]) -> Iterator[tuple[str, str]]:
                 yield str(sentence_of(event, model)), ""
 
 
-def _argument(explanation: Explanation | None) -> Iterator[tuple[str, str]]:
+def _explanation_lines(explanation: Explanation | None) -> Iterator[tuple[str, str]]:
     if explanation:
         yield f"{explanation.guarantee} is broken. {explanation.rule}", "bold bad"
         yield from ((f"{step}.", "") for step in explanation.because)

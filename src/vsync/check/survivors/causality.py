@@ -67,7 +67,7 @@ def conflicts(end: End) -> Iterator[Conflict]:
         if end.ending.complete:
             lacks.append(_Lack("CausalAcrossPrimitives", DEFAULT_GROUP, span.log, due, PRIMITIVES, None))
     if lacks:
-        yield from _Futures(end, lacks).conflicts()
+        yield from _EffectFinder(end, lacks).conflicts()
 
 
 def _by_primitive(
@@ -133,7 +133,7 @@ class _Clue(NamedTuple):
     is_multicast: bool
 
 
-class _Futures:
+class _EffectFinder:
     """Finds the messages that causally follow undelivered messages, and reports those that were delivered too early.
 
     A set of `_Lack`s is stored as an integer, in which bit i stands for ``lacks[i]``. Messages with an empty set are
@@ -150,7 +150,7 @@ class _Futures:
         # because no earlier event can be its effect.
         self.start = min(map(self._first_cause_in, end.logs)) if end.in_order else 0
         self.past: dict[int, int] = {}  # by message: the lacks that have a cause in its causal past
-        self._spread()
+        self._propagate()
 
     def _first_cause_in(self, log: Log) -> float:
         """Returns the position in `log` of the first multicast of a message that some process lacks, or infinity if
@@ -158,7 +158,7 @@ class _Futures:
         """
         return next((line for line, m in zip(log.sent.lines, log.sent.messages, strict=True) if m in self.own), inf)
 
-    def _spread(self) -> None:
+    def _propagate(self) -> None:
         """Computes `past`, which says for each message which undelivered messages causally precede it.
 
         The logs are traversed in causal order: the traversal of a log pauses at a delivery until the multicast of that

@@ -100,7 +100,7 @@ def log_lines(
         lines = reader.plain(file.path) if plain else reader.unwrapped(file.path)
         earlier, beginning = beginning, [*islice(lines, OVERLAP_LINES_MAX if files[1:] else 0)]
         _refuse_overlap(beginning, [*last], matters)
-        if len(earlier) == OVERLAP_LINES_MAX and len(_repeated(beginning, earlier)) == OVERLAP_LINES_MAX:
+        if len(earlier) == OVERLAP_LINES_MAX and len(_common_prefix(beginning, earlier)) == OVERLAP_LINES_MAX:
             # The previous file is a long copy of the beginning of this one. Any of its later lines may matter.
             _refuse_overlap(beginning, earlier, lambda _: True)
         gaps = [LogLine(f"{file.path}:1", None, None)] if file.after_gap else []
@@ -129,7 +129,7 @@ def _refuse_overlap(beginning: Sequence[LogLine], last: Sequence[LogLine], matte
     The overlap is an error only if `matters` is true for a repeated line. In addition, a repeated line must have a time
     or contain "vsync:", because a program may really print any other line twice.
     """
-    pairs = max((_repeated(beginning, last[start:]) for start in range(len(last))), key=len, default=[])
+    pairs = max((_common_prefix(beginning, last[start:]) for start in range(len(last))), key=len, default=[])
     printed = [(line, other) for line, other in pairs if line.text]
     if not any(line.time or _DISTINCT.search(line.text or "") for line, _ in printed):
         return
@@ -141,7 +141,7 @@ def _refuse_overlap(beginning: Sequence[LogLine], last: Sequence[LogLine], matte
             )
 
 
-def _repeated(lines: Sequence[LogLine], others: Sequence[LogLine]) -> list[tuple[LogLine, LogLine]]:
+def _common_prefix(lines: Sequence[LogLine], others: Sequence[LogLine]) -> list[tuple[LogLine, LogLine]]:
     """Returns the common prefix of two sequences of lines, as pairs. The origins of the lines are not compared."""
     return [*takewhile(lambda pair: pair[0][1:] == pair[1][1:], zip(lines, others, strict=False))]
 
@@ -221,7 +221,7 @@ class _Reader:
             raise InputError(f'{origin}: "log" is not a string: is this a log of Docker?')
         else:
             channel, time = str(fields.get("stream")), str(fields.get("time") or "")
-            yield from self._joined(origin, text, self._heading, channel, time, is_last=text.endswith("\n"))
+            yield from self._reassembled(origin, text, self._heading, channel, time, is_last=text.endswith("\n"))
 
     def _of_journal(self, origin: str, record: dict[str, Any]) -> Iterator[LogLine]:
         stream, time, text = journald.stream_of(record), journald.time_of(record), journald.message_of(origin, record)
@@ -230,7 +230,7 @@ class _Reader:
         else:
             is_last = record.get("CONTAINER_PARTIAL_MESSAGE") != "true" and record.get("_LINE_BREAK") != "line-max"
             is_last |= record.get("CONTAINER_PARTIAL_LAST") == "true"
-            yield from self._joined(origin, text, stream, "", time, is_last=is_last)
+            yield from self._reassembled(origin, text, stream, "", time, is_last=is_last)
 
     def _of_text(self, origin: str, text: str) -> Iterator[LogLine]:
         continued, self._continued = self._continued, None
@@ -243,7 +243,7 @@ class _Reader:
             yield LogLine(origin, text[prefix.end() :], prefix["compose"] or prefix["pod"].partition("/")[0])
         elif cri := _CRI.match(text):
             rest, is_last = text[cri.end() :], cri["part"] == "F"
-            yield from self._joined(origin, rest, self._heading, cri["channel"], cri["time"], is_last=is_last)
+            yield from self._reassembled(origin, rest, self._heading, cri["channel"], cri["time"], is_last=is_last)
         elif (repeated := _LAST_REPEATED.fullmatch(text)) and repeated["host"] in self._last_of_host:
             again = self._last_of_host[repeated["host"]]._replace(origin=origin, time=repeated["time"])
             yield from [again] * min(int(repeated["times"]), REPEATS_MAX)
@@ -270,7 +270,7 @@ class _Reader:
             text = f"vsync: {text}"  # what looks like a tag is the beginning of the line
         yield from [LogLine(origin, text, stream, time)] * (min(int(repeated["times"]), REPEATS_MAX) if repeated else 1)
 
-    def _joined(
+    def _reassembled(
         self, origin: str, text: str, stream: str, channel: str, time: str, *, is_last: bool
     ) -> Iterator[LogLine]:
         """Reassembles a line that a container runtime or journald has split into pieces.

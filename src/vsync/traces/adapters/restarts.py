@@ -96,7 +96,7 @@ class _Restarts:
             return event
         if (sender := event.get("sender", "")) in self._restarted:
             if (sender, event["message"]) not in self._logged:
-                self._note_sender(self._known_to(event, sender), event)
+                self._note_sender(self._in_view_of_event(event, sender), event)
             event["sender"], _ = self._senders[sender, event["message"]]
         if "to" in event:
             event["to"] = [self._destination(event, name) for name in event["to"]]
@@ -136,9 +136,9 @@ class _Restarts:
     def _destination(self, multicast: Fields, name: str) -> str:
         if name not in self._restarted:
             return name
-        return self._receivers.get((name, multicast["message"])) or self._known_to(multicast, name)
+        return self._receivers.get((name, multicast["message"])) or self._in_view_of_event(multicast, name)
 
-    def _known_to(self, event: Fields, name: str) -> str:
+    def _in_view_of_event(self, event: Fields, name: str) -> str:
         """Returns the incarnation of the process `name` that belongs to the view in which `event` happens."""
         views = self._views[event["process"]]
         for group in (event.get("group"), *reversed(views)):

@@ -24,7 +24,7 @@ class LogFile(NamedTuple):
     after_gap: bool = False
 
 
-class _Place(NamedTuple):
+class _SortKey(NamedTuple):
     """The sort key of a rotated file, derived from its name. Older files sort first."""
 
     is_undated: bool
@@ -41,7 +41,7 @@ def series_of(paths: Sequence[str]) -> list[list[LogFile]]:
 
     Raises InputError if two files are the same part of a log, such as `a.log.1` and `a.log.1.gz`.
     """
-    logs: dict[str, list[tuple[_Place, str]]] = {}
+    logs: dict[str, list[tuple[_SortKey, str]]] = {}
     for path in dict.fromkeys(paths):
         name, place = _parsed(path)
         logs.setdefault(name, []).append((place, path))
@@ -60,12 +60,12 @@ def unrotated(path: str) -> str:
     return _parsed(path)[0]
 
 
-def _parsed(path: str) -> tuple[str, _Place]:
+def _parsed(path: str) -> tuple[str, _SortKey]:
     name = _COMPRESSED.sub("", path)
     if dated := _DATED.fullmatch(name):
-        return dated["stem"] + (dated["suffix"] or ""), _Place(
+        return dated["stem"] + (dated["suffix"] or ""), _SortKey(
             False, (*map(int, re.findall(r"\d+", dated["date"])),), 0
         )
     if numbered := _NUMBERED.fullmatch(name):
-        return numbered["stem"], _Place(True, (), -int(numbered["number"]))
-    return name, _Place(True, (), 1)
+        return numbered["stem"], _SortKey(True, (), -int(numbered["number"]))
+    return name, _SortKey(True, (), 1)

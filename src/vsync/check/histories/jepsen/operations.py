@@ -67,13 +67,13 @@ def read_jepsen(path: Path, run: Run | None = None, *, expects_keys: bool = Fals
     except ValueError as error:
         raise InputError(f"{path}: cannot read this as a history of Jepsen: {error}") from None
     for operation in history.lines:
-        _keep_what_counts(operation)
-    if not history.cut_off and (loss := _loss_shown_by(run, history)):
+        _adapt_to_models(operation)
+    if not history.cut_off and (loss := _truncation_shown_by(run, history)):
         history.cut_off, history.is_finished = loss, False
     return history
 
 
-def _loss_shown_by(run: Run, history: JepsenHistory) -> str:
+def _truncation_shown_by(run: Run, history: JepsenHistory) -> str:
     """Detect a truncated history by comparing it with the other files of its run.
 
     Return a phrase for the report if another file has more entries or operations, and otherwise an empty text. The
@@ -206,7 +206,7 @@ def _split_keys(history: JepsenHistory) -> None:
                 raise ValueError(f"line {line}: process {operation.process} ends this with another key")
 
 
-def _keep_what_counts(operation: Operation) -> None:
+def _adapt_to_models(operation: Operation) -> None:
     """Convert an operation's argument and result, in place, from Jepsen's conventions to those of vsync's models.
 
     In Jepsen, the start and the end of an operation each have a ``:value``. A model expects a read to have only a

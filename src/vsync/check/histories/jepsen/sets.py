@@ -56,7 +56,7 @@ def check_eventually_visible(operations: Sequence[Operation], setting: Setting) 
     if lost := [element for element, evidence in known.items() if evidence.precedes(last)]:
         reason = f"{_known_by(adds[lost[0]], known[lost[0]])}, but the last read lacks it"
         return setting.violated(reason + one_of(len(lost), "lost elements"), [known[lost[0]], last])
-    return _holds_if_any_stays(adds, reads, setting)
+    return _holds_if_any_was_read(adds, reads, setting)
 
 
 def check_visible_at_once(operations: Sequence[Operation], setting: Setting) -> Verdict:
@@ -75,7 +75,7 @@ def check_visible_at_once(operations: Sequence[Operation], setting: Setting) -> 
             if known[element].precedes(read) and not is_negligible:
                 stale.append((element, read))
     if not stale:
-        return _holds_if_any_stays(adds, reads, setting)
+        return _holds_if_any_was_read(adds, reads, setting)
     element, read = min(stale, key=lambda pair: adds[pair[0]].invoked)
     reason = f"{_known_by(adds[element], known[element])}, but a later read lacks it"
     return setting.violated(reason + one_of(len(stale), "stale or lost elements"), [known[element], read])
@@ -119,7 +119,7 @@ def _known_by(add: Operation, evidence: Operation) -> str:
     return f"{shorten(add.argument)} was {'acknowledged' if evidence is add else 'read'}"
 
 
-def _holds_if_any_stays(adds: dict[Hashable, Operation], reads: Sequence[Operation], setting: Setting) -> Verdict:
+def _holds_if_any_was_read(adds: dict[Hashable, Operation], reads: Sequence[Operation], setting: Setting) -> Verdict:
     """Return the verdict on a set in which no element was lost: holds, or undecided if the history has no evidence.
 
     There is evidence if at least one element appears in the latest read that could have returned it.
