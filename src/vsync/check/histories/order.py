@@ -21,7 +21,7 @@ def check_order(history: Iterable[Operation], *, total: bool = False) -> Verdict
     """Check that each process delivers messages at most once, and in causal order, whichever groups they are sent to.
 
     ``send`` and ``deliver`` have a unique name of the message as their argument; the key may name the group. A message
-    causally precedes another if the sender of the second had sent or delivered it before, directly or through others.
+    A causally precedes B if B's sender had sent or delivered A before sending B, or if a chain of such steps exists.
     Other actions are ignored. A process that restarts needs a new name.
 
     Record each event at the place where the application handles it.

@@ -20,20 +20,23 @@ _EVIDENCE: Final[ContextVar[Evidence | None]] = ContextVar("evidence", default=N
 class Verdict:
     """The result of a check. It is true only if the property holds, so ``assert check_...(history)`` works.
 
-    A history without evidence is undecided. It has none if it is empty, if every call has failed or timed out, or if it
-    lacks an action that the checker needs, such as a read. While a call is in flight in a running simulation, such a
-    history holds for now. Check it once more after the run, when that call counts as timed out.
+    A history that has no evidence either way is undecided. That is so if the history is empty, if every call has failed
+    or timed out, or if it lacks an action that the checker needs, such as a read.
 
-    Such a history also holds in one run of ``search`` or a ``NodesMachine``, as faults can stop all calls of a correct
-    application. The whole search, or the ``with`` block of a machine, is undecided if no run has had a success.
+    While a call is in flight in a running simulation, a history without evidence holds for now. Check the history once
+    more after the run, when that call counts as timed out.
+
+    In one run of ``search`` or of a ``NodesMachine``, a history without evidence holds too, because faults can cut off
+    every call of a correct application. The whole search, or the ``with`` block of a machine, is undecided if no run
+    has had a success.
 
     Attributes:
         property: What was checked, such as ``"linearizability"``.
         status: ``"holds"``, ``"violated"``, or ``"undecided"`` if the checker ran out of its budget or the history has
             no evidence either way.
-        reason: Why it does not hold.
+        reason: Why the property does not hold.
         operations: For a violation, the few operations that contradict each other, in the order of their starts.
-        unexplained: For a violation of linearizability, the one among them whose result no order explains.
+        unexplained: For a violation of linearizability, the operation whose result no order explains.
     """
 
     property: str

@@ -65,7 +65,7 @@ class Excerpt:
                 if isinstance(item, Crashed | Exclusion | Stopped):
                     self._ends[item.process].append(step.moment)
         of_lines = array("i", map(moment.__getitem__, outline.lines))
-        self._moments = sorted({*of_lines, *(step.moment for step in steps)}) or [0]  # of the steps
+        self._moments = sorted({*of_lines, *(step.moment for step in steps)}) or [0]  # the moment of each step
         place = {each: index for index, each in enumerate(self._moments)}
         self.index = StepIndex(outline.lines, array("I", map(place.__getitem__, of_lines)), len(place))
         self._chosen: Collection[int] = ()
