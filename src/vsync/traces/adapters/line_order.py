@@ -71,8 +71,8 @@ class LineOrder:
                     raise InputError(f"{newer} ends before {older} begins, although its name says it is newer: {_JOIN}")
             if lines.falls >= FALLS_MIN and not lines.has_risen:
                 raise InputError(
-                    f"{lines.origin}: the times of {process} only fall from here on: export the log with its oldest "
-                    "line first, as journalctl does without --reverse"
+                    f"{lines.origin}: the timestamps of {process} run backwards from here on: export the log with its "
+                    "oldest line first, as journalctl does without --reverse"
                 )
 
 

@@ -130,8 +130,9 @@ class PatternImport:
             yield f"No line matches {', '.join(unused)}."
         if stray := next((process for process in self._guessed if process not in self._known), None):
             yield (
-                f"{self._guessed[stray]}: this line is taken to be about {stray!r}, after its file or stream, but no "
-                "view lists that process. If it is about another one, capture (?P<process>...) in its rule."
+                f"{self._guessed[stray]}: this line is taken to be about {stray!r}, because that is the name of its "
+                "file or stream, but no view lists that process. If the line is about another process, capture "
+                "(?P<process>...) in its rule."
             )
         yield from self._views.notes(self.patterns.path)
         if self._members and not any(self._names.values()):
@@ -279,9 +280,9 @@ class PatternImport:
             )
         plain = ", and pass --plain" if line.stream else ""
         return (
-            f"the process is taken to be {process!r}, after its file or stream, but the view has {listed}: name each "
-            f"file after its member, as in {members[0]:.60}.log{plain}. Or set process_name, capture (?P<process>...) "
-            f'in {rule.name} and the others, or add a rule with event = "start"'
+            f"the process is taken to be {process!r}, because that is the name of its file or stream, but the view has "
+            f"{listed}: name each file after its member, as in {members[0]:.60}.log{plain}. Or set process_name, "
+            f'capture (?P<process>...) in {rule.name} and the others, or add a rule with event = "start"'
         )
 
 

@@ -24,7 +24,7 @@ TORN: Final = "torn"
 
 The finished trace records that fact in its header instead.
 """
-OWN_NAME: Final = "give each start its own name"
+OWN_NAME: Final = "give the process a new name each time it starts"
 _START: Final = " (start "
 
 
@@ -107,7 +107,8 @@ class Processes:
             if len(origins := [*self._mentions[name].values()]) > 1:
                 raise InputError(
                     f"{origins[0]} and {origins[1]} are in different logs, and both about {name}, which restarts. "
-                    f"It is unknown which start each means: leave out the log that is not its own, or {OWN_NAME}"
+                    f"It is unknown which incarnation each line means: leave out the log that {name} did not write, "
+                    f"or {OWN_NAME}"
                 )
         return restarted
 

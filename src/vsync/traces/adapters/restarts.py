@@ -23,7 +23,7 @@ from vsync.traces.adapters.lines import Fields
 from vsync.traces.adapters.processes import OWN_NAME, Processes, logged_name
 from vsync.traces.adapters.spool import spooled
 
-_OWN_MESSAGES: Final = f"give the messages of each start names of their own, or {OWN_NAME}"
+_OWN_MESSAGES: Final = f"do not reuse the names of messages after a restart, or {OWN_NAME}"
 
 
 def with_restarts(events: Iterable[Fields], processes: Processes) -> Iterator[Fields]:

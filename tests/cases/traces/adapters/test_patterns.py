@@ -191,7 +191,7 @@ def sent_at(*times: str) -> str:
     ("files", "message"),
     [
         ({"a.log": sent_at("1"), "a.log~": sent_at("1")}, "a.log~:1: a also has events in another log, from a.log:1"),
-        ({"a.log": sent_at("12:03", "12:02", "12:02", "12:01")}, "a.log:1: the times of a only fall"),
+        ({"a.log": sent_at("12:03", "12:02", "12:02", "12:01")}, "a.log:1: the timestamps of a run backwards"),
         ({"a.log.1": sent_at("2026-03-01"), "a.log.2": sent_at("2026-03-02")}, "a.log.1 ends before a.log.2 begins"),
     ],
 )

@@ -116,5 +116,5 @@ REFUSED = {
 
 @pytest.mark.parametrize(("rules", "changed", "problem"), REFUSED.values(), ids=REFUSED)
 def test_starts_that_cannot_be_told_apart_are_refused(rules, changed, problem):
-    with pytest.raises(InputError, match=f"{problem}.*give each start its own name"):
+    with pytest.raises(InputError, match=f"{problem}.*give the process a new name each time it starts"):
         imported(HEAD + START + rules, files(**changed))

@@ -134,13 +134,17 @@ def _begin(entry: Entry, position: int, owner: History) -> Operation:
 
 def _end(operation: Operation, entry: Entry, position: int) -> None:
     if entry.function != operation.action:
-        raise ValueError(f"line {entry.line}: process {entry.process} has invoked another function")
+        raise ValueError(
+            f"line {entry.line}: process {entry.process} ends an operation with another :f than it invoked"
+        )
     if entry.type == "info":  # its value is often nil or an error, so that of the invocation stays
         return
     operation.outcome, operation.completed, operation.end = "failed", position, _seconds(entry)
     if entry.type == "ok":
         if hashable(entry.key) != operation.key:
-            raise ValueError(f"line {entry.line}: process {entry.process} has invoked this with another key")
+            raise ValueError(
+                f"line {entry.line}: process {entry.process} ends an operation with another key than it invoked"
+            )
         operation.outcome, operation.result = "ok", _value(entry, is_needed=entry.function in _WITH_RESULT)
 
 
@@ -203,7 +207,9 @@ def _split_keys(history: JepsenHistory) -> None:
         if len(values) > 1:
             key_at_end, operation.result = operation.result
             if hashable(key_at_end) != operation.key:
-                raise ValueError(f"line {line}: process {operation.process} ends this with another key")
+                raise ValueError(
+                    f"line {line}: process {operation.process} ends an operation with another key than it invoked"
+                )
 
 
 def _adapt_to_models(operation: Operation) -> None:

@@ -71,7 +71,7 @@ def as_dequeues(drain: Operation) -> Iterator[Operation]:
     A drain is not atomic, so other operations may take effect between these dequeues.
     """
     if drain.outcome == "unknown":
-        raise ValueError(f"nobody knows which elements this has taken: {drain}")
+        raise ValueError(f"nobody knows which elements this drain has removed: {drain}")
     if drain.outcome == "ok":
         elements = _taken_by(drain)
         is_ordered = type(elements) is list  # a set does not tell in which order they were taken
