@@ -1,9 +1,9 @@
-"""Renames the characters that TLC would not take as they are.
+"""Substitutes other characters for the characters in strings that TLC cannot parse.
 
-TLC's parser looks only at the lower byte of a character, and thus refuses half of those beyond Latin-1. It also refuses
-a backtick. So that, and each unit of UTF-16 outside printable ASCII, gets a stand-in whose lower byte is beyond ASCII,
-alike in the values, the modules and the configuration. Equality, `Len`, `SubSeq` and concatenation cannot tell the
-difference. What TLC says about strings is translated back.
+TLC's parser looks only at the lower byte of a character, and thus refuses half of the characters beyond Latin-1. It
+also refuses a backtick. So we replace the backtick, and each UTF-16 code unit outside printable ASCII, by a *stand-in*:
+a character whose lower byte is beyond ASCII. The same stand-ins are used in values, modules and the configuration, so
+equality, `Len`, `SubSeq` and concatenation give the same results. TLC's output is translated back.
 """
 
 import re
@@ -15,24 +15,27 @@ from vsync.modelcheck.tla.values import STRING
 
 _FIRST_BLOCK: Final = 0x4E
 _END_BLOCK: Final = 0xD8
-"""The upper bytes of the stand-ins. These blocks have neither spaces nor surrogates."""
+"""The range of the upper byte of a stand-in character. These blocks of Unicode have neither spaces nor surrogates."""
 CHARACTERS_MAX: Final = (_END_BLOCK - _FIRST_BLOCK) * 128
 _UNUSUAL: Final = re.compile(r"[^ -~\t\n\r\f]|`")
 
 
 class Alphabet:
-    """The stand-ins so far."""
+    """A two-way mapping between the characters that TLC cannot parse and their stand-ins. It grows as needed."""
 
     def __init__(self) -> None:
-        self._stand_ins: dict[str, str] = {}  # by unit
+        self._stand_ins: dict[str, str] = {}  # by UTF-16 code unit
         self._units: dict[int, str] = {}
 
     def in_value(self, text: str) -> str:
-        """Returns a string with stand-ins. Raises InputError if there are none left."""
+        """Replaces each character of a string that TLC cannot parse by a stand-in character.
+
+        Raises InputError if all stand-ins are used up.
+        """
         return _UNUSUAL.sub(lambda found: self._stand_in(found[0]), text)
 
     def in_source(self, text: str) -> str:
-        """Returns a module or a configuration with stand-ins in its strings."""
+        """Replaces the characters that TLC cannot parse in the string literals of a module or a configuration."""
         parts, done = [], 0
         for string in re.finditer(STRING, without_comments(text)):
             parts += [text[done : string.start()], self.in_value(text[string.start() : string.end()])]
@@ -40,7 +43,7 @@ class Alphabet:
         return "".join([*parts, text[done:]])
 
     def restored(self, text: str) -> str:
-        """Returns a text of TLC with the user's characters."""
+        """Replaces the stand-in characters in TLC's output by the user's original characters."""
         if text.isascii():
             return text
         return text.translate(self._units).encode("utf-16", "surrogatepass").decode("utf-16", "replace")

@@ -1,12 +1,13 @@
-r"""Finds the branches from the next-state relation down to an action, and to the arguments that the caller names.
+r"""Locates an action, and the arguments that the caller names, in the tree of the next-state relation.
 
-To take `Receive` with a given m in `\E m \in msgs : m.to \in up /\ Receive(m)`, the quantifier and the conjunction must
-be *opened*, so that the bounds and guards around the action apply. Whatever has no name that was asked for stays in
-one piece, for TLC to evaluate. There is one branch for each place where the relation uses the action.
+Suppose that a test takes `Receive` with a given m, and the relation has `\E m \in msgs : m.to \in up /\ Receive(m)`.
+The bounds and guards around the action must apply too. So we *open* the quantifier and the conjunction, which means
+that we evaluate their parts one by one. A subformula that contains none of the requested names stays in one piece, for
+TLC to evaluate. The result is a *branch*, and there is one for each use of the action in the relation.
 
-The name of an argument means the action's parameter. If there is none, it means the variable of an `\E` with primes.
-In a step without one, it means that of an `\E` in a guard, as the quorum in Paxos, but never in a definition without
-primes.
+An argument's name normally refers to a parameter of the action. If the action has no such parameter, the name refers to
+the variable of an `\E` with primes inside the action. Failing that, it refers to the variable of an `\E` in a guard,
+such as the quorum in Paxos. Definitions without primes are never searched for that variable.
 """
 
 import difflib
@@ -28,19 +29,19 @@ _LEFT_WHOLE: Final = (
     "with an operator as an argument"
 )
 _ACTION: Final = ""
-"""Stands for the action among the names that a branch must meet."""
+"""A pseudo-name for the action itself, so that a branch can be required to reach it just like a named argument."""
 
 
 @attrs.frozen(eq=False)
 class Branch:
-    r"""How to reach one use of an action.
+    r"""The piece of the next-state relation's tree that has to be evaluated to take one use of an action.
 
     Attributes:
-        action: The part that is this use.
-        opened: The parts to take apart, each with those of its own parts that are on the branch.
-        chosen: The variables of `\E` that are arguments, each with the name under which the caller knows it.
-        computed: The other arguments, each with the node that the action is given.
-        lineages: What a step through some of the parts counts as.
+        action: The part of the tree that is this use of the action.
+        opened: The parts that we evaluate piece by piece, each with its children that belong to the branch.
+        chosen: The arguments that are variables of an `\E`, each with the name that the caller uses for it.
+        computed: The other arguments by name, each with the syntax node of the expression that is passed to the action.
+        lineages: For some parts, the name under which a step through that part is counted for coverage.
     """
 
     action: Part
@@ -51,11 +52,12 @@ class Branch:
 
 
 class Branches:
-    """The branches of the relation with this formula and name.
+    """Finds the uses of actions in a next-state relation. `relation` is its formula, and `name` its name.
 
     Attributes:
-        of: Returns the branches to an action, given the names of some arguments, and whether the steps are counted.
-            Raises InputError if a name is unknown, or its meaning is not certain.
+        of: A cached function that returns a `Branch` for each use of an action. It takes the action's name, the names
+            of the caller's arguments, and whether the steps are counted for coverage. It raises InputError if a name is
+            unknown or ambiguous.
     """
 
     def __init__(self, model: Model, relation: Formula, name: str) -> None:
@@ -65,13 +67,18 @@ class Branches:
         self.of = cache(self._branches_of)
 
     def knows(self, action: str) -> bool:
-        """Whether a name is that of an action, even of one that cannot be taken. A label is no such name."""
+        """Returns whether the specification has an action of this name, even if the next-state relation never uses it.
+
+        A label that we have generated for an unnamed disjunct does not count.
+        """
         defined = self._model.definition(action)
         is_used = action not in self.counting.labels.values() and any(self._uses(action))
         return is_used or bool(is_definition(defined) and defined.getLevel() == STEP_LEVEL)
 
     def places_of(self, action: str) -> set[Lineage]:
-        """Returns for each use of an action the definitions around it, and then its own name."""
+        """Returns the chain of definitions that leads to each use of an action, such as `("Next", "Receive",
+        "Vote")`.
+        """
         places = set()
         for path in self._known_uses(action):
             *around, last = (self.counting.labels.get(part) or self.counting.shown(part.name) for part in path)
@@ -113,7 +120,10 @@ class Branches:
         raise InputError(f"{self.name} has no action {action}: its nearest are {', '.join(nearest)}")
 
     def _uses(self, action: str, above: tuple[Part, ...] = ()) -> Iterator[tuple[Part, ...]]:
-        """Yields the path from the root to each outermost part that is the action, or hides it."""
+        """Yields the path from the root of the relation's tree to each outermost use of an action.
+
+        A path may also end at a leaf that contains the action, but cannot be split. `above` is the path so far.
+        """
         for part in above[-1].parts if above else [self.root]:
             is_named = any(_is_called(each, action) for each in (part.name, *part.hidden_actions) if each)
             if is_named or action in (self.name, self.counting.labels.get(part)):
@@ -126,7 +136,10 @@ class Branches:
     def _branch(
         self, action: str, path: tuple[Part, ...], names: Iterable[str], lineages: Mapping[Part, Lineage]
     ) -> Branch | None:
-        """Returns the branch to the end of a path; None if no step there has all of these arguments."""
+        """Builds the `Branch` for the use of an action at the end of `path`, with the arguments in `names`.
+
+        Returns None if no step through that use has all of these arguments.
+        """
         target = path[-1]
         arguments = {} if action == self.name else target.arguments
         chosen: dict[Variable, str] = {}
@@ -144,7 +157,7 @@ class Branches:
             elif argument.has_primes:
                 raise InputError(f"{action} is given a formula with primes as its {name}: leave that argument out")
             elif argument.variable is not None and argument.variable not in chosen:
-                # An argument that is chosen directly need only be in its set, which may then be as large as Nat.
+                # If an argument is the variable of an \E, we only test that it is in the set, which may even be Nat.
                 chosen[argument.variable] = name
             else:
                 computed[name] = argument.node
@@ -152,7 +165,11 @@ class Branches:
         return Branch(target, pruning.opened, chosen, computed, lineages) if pruning.opens(self.root) else None
 
     def _quantifiers(self, action: str, target: Part, name: str) -> list[Part]:
-        r"""Returns each `\E` in an action whose variable a name means."""
+        r"""Returns the `\E` quantifiers inside the action `target` that bind the argument called `name`.
+
+        If one step passes both a quantifier with primes and a quantifier in a guard, only the former counts. Raises
+        InputError if such a quantifier is inside a formula that we cannot split.
+        """
         parts = [target, *target.descendants()]
         for part in parts:
             if name in part.hidden_choices:
@@ -166,7 +183,11 @@ class Branches:
 
 
 class _Pruning:
-    """Opens the parts that lead to the `sources` of some names, or to a part that counts."""
+    """Decides which parts of the relation's tree have to be evaluated piece by piece ("opened") for one branch.
+
+    A part is opened if it contains the action, a quantifier that binds a requested argument, or a part that is counted
+    for coverage. `sources` maps the action and those quantifiers to the names that they supply.
+    """
 
     def __init__(self, action: str, sources: Mapping[Part, set[str]], lineages: Mapping[Part, Lineage]) -> None:
         self._action, self._sources, self._lineages = action, sources, lineages
@@ -174,7 +195,11 @@ class _Pruning:
         self.opened: dict[Part, list[Part]] = {}
 
     def opens(self, part: Part) -> bool:
-        """Opens a part if that is needed. Returns whether a step through it can meet all the names in it."""
+        """Adds a part and its descendants to `opened` as far as necessary, and drops the disjuncts that lack a
+        requested name.
+
+        Returns whether a single step through the part can supply all the requested names that occur in the part.
+        """
         below = set().union(*map(self._names_in, part.parts))
         is_source = bool(self._sources.get(part, set()) - {_ACTION})
         if not below and not is_source and not any(each in self._lineages for each in part.descendants()):
@@ -198,5 +223,5 @@ class _Pruning:
 
 
 def _is_called(name: str, action: str) -> bool:
-    """Whether a definition is the one that the caller means, who may leave out its instances."""
+    """Returns whether the caller's name `action` refers to the definition `name`. `Send` also matches `Left!Send`."""
     return name == action or name.endswith(f"!{action}")

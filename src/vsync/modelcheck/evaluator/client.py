@@ -1,7 +1,7 @@
-"""Starts the evaluator's process, asks it questions, and ends it.
+"""Starts the evaluator's child process, sends it requests, and ends it.
 
-Each JVM is in a process of its own, since TLC keeps its tables in static fields, and since an evaluation can be stopped
-only by ending it. The process also ends, and removes its folder, if this one is killed.
+Each JVM has a process of its own, because TLC stores its tables in static fields, and because an evaluation can be
+stopped only by ending the process. The child also exits, and removes its temporary folder, if the parent is killed.
 """
 
 import importlib.util
@@ -32,9 +32,9 @@ if TYPE_CHECKING:  # they would load JPype
     from vsync.modelcheck.evaluator.process import Server
 
 SECONDS_MAX: Final = 60
-"""For one evaluation."""
+"""The time limit for one evaluation."""
 LOADING_SECONDS_MAX: Final = 300
-"""For parsing the modules, and computing all their constant definitions."""
+"""The time limit for parsing the modules and computing all their constant definitions."""
 HEAP_MB: Final = 1024
 _OUTPUT_SHOWN: Final = 1_000
 _OPTIONS: Final = (
@@ -46,9 +46,9 @@ _OPTIONS: Final = (
 
 
 class Proxy:
-    """Stands for an object in the process. A call of a method goes to `send`, with its name and positional arguments.
+    """A proxy for an object in the child process. It passes each method's name and positional arguments to `send`.
 
-    Cast it to the class of that object, so that the type checker compares each call with the real method.
+    Cast the proxy to the class of that object, so that the type checker compares each call with the real method.
     """
 
     def __init__(self, send: Callable[..., object]) -> None:
@@ -59,13 +59,14 @@ class Proxy:
 
 
 class Evaluator:
-    """A JVM for the module in this file. Raises EngineError if it cannot be started.
+    """A child process with a JVM, in which TLC evaluates the TLA+ module in the file `module`.
 
-    Threads take turns in asking it. What the specification prints goes to standard error.
+    Creating this object starts the process, and raises EngineError if that fails. Requests from several threads are
+    handled one at a time. What the specification prints goes to standard error.
 
     Attributes:
-        warnings: Those that TLC has given so far. The caller may clear them.
-        heap_bytes: How much of Java's heap was in use after the last question, garbage included.
+        warnings: The warnings that TLC has given so far. The caller may clear them.
+        heap_bytes: How much of Java's heap was in use after the last request, garbage included.
     """
 
     def __init__(self, module: Path) -> None:
@@ -85,28 +86,32 @@ class Evaluator:
 
     @property
     def is_running(self) -> bool:
-        """Whether it can be asked. After a fork, it belongs to the parent."""
+        """Whether the child process can take requests.
+
+        This is false after a fork, since the child belongs to the parent.
+        """
         return self._end.alive and os.getpid() == self._owner
 
     @property
     def server(self) -> "Server":
-        """What loads a module in the process."""
+        """A proxy for the `Server` in the child process, which loads the module."""
         return cast("Server", Proxy(self.ask))
 
     @property
     def logs(self) -> "Logs":
-        """What follows logs there, after `server.load_logs`."""
+        """A proxy for the `Logs` in the child process, which validates logs. Call `server.load_logs` first."""
         return cast("Logs", Proxy(self.ask))
 
     def close(self) -> None:
-        """Ends the process."""
+        """Kills the child process, and removes its temporary folder."""
         self._end()
 
     def ask(self, method: str, *arguments: object) -> object:
-        """Sends the call of a `Proxy` to the process, and returns its result.
+        """Calls a method in the child process, and returns its result.
 
-        Raises InputError if the question has no answer, TooSlow after `SECONDS_MAX`, and EngineError if the process has
-        ended. After the last two, and after Ctrl-C, it is closed.
+        Raises InputError if the request is invalid or TLC cannot evaluate it. Raises TooSlow if an evaluation exceeds
+        its time limit, and EngineError if the child has ended. The evaluator is closed after these last two errors, and
+        after Ctrl-C.
         """
         __tracebackhide__ = True
         if not self.is_running:
@@ -123,7 +128,10 @@ class Evaluator:
         return answer
 
     def _exchange(self, method: str, arguments: tuple[Any, ...]) -> Any:
-        """Sends a question, and returns the parts of its answer."""
+        """Sends one request to the child process, and waits for the reply.
+
+        The reply has the result, any exception, the new warnings, the printed text, and the size of the heap in use.
+        """
         __tracebackhide__ = True
         assert self._process.stdin is not None, "it is a pipe"
         assert self._process.stdout is not None, "it is a pipe"
@@ -135,11 +143,13 @@ class Evaluator:
         except (EOFError, OSError, ValueError, pickle.UnpicklingError):  # ValueError: another thread has closed it
             raise self._ended() from None
         except BaseException:
-            self.close()  # the next question would get the answer to this one
+            self.close()  # otherwise the next request would get the reply to this one
             raise
 
     def _ended(self) -> EngineError:
-        """Closes it, and returns the error with its last words."""
+        """Cleans up after the child process has died, and returns an error that quotes the end of the child's
+        output.
+        """
         said = ""
         with suppress(OSError):
             said = (self._scratch / "output").read_text(encoding="utf-8", errors="replace").strip()
@@ -164,7 +174,7 @@ def _command(scratch: Path) -> list[str]:
 
 
 def _start(command: list[str], folder: Path, scratch: Path) -> "subprocess.Popen[bytes]":
-    """Starts it in the module's folder, from which a specification names the files that it reads."""
+    """Starts the child process in the module's `folder`, so that the specification's relative file names work."""
     temporary = {"TMPDIR": str(scratch)}  # JPype may copy its jar there, and never removes it
     with disk_needed():
         output = (scratch / "output").open("wb")

@@ -1,14 +1,16 @@
-"""Tells in which states TLC would check the invariants, under the constraints of a configuration.
+r"""Decides in which states TLC would check the invariants, given the constraints of a configuration.
 
-TLC checks the first state beyond a constraint, and goes no further. So an invariant such as `n \\in Nat` may hold only
-that far, where the configuration replaces `Nat` by a finite set. A run of a test does go further, but its invariants
-are no longer checked, even if it comes back.
+TLC checks the first state that violates a constraint, and explores no further. An invariant may hold only up to that
+state. An example is `n \in Nat`, if the configuration replaces `Nat` by a finite set. A test's run does continue, but
+we no longer check its invariants, even if it returns within the constraints.
 
-Some constraints have a value only in TLC's own search, such as `TLCGet("level") < 9`. We cannot tell where one of those
-ends, and right code must not fail beyond it. So it counts as false, with a warning.
+Some constraints, such as `TLCGet("level") < 9`, have a value only in TLC's own search. We cannot determine when such a
+constraint becomes false, and correct code must not fail beyond that point. So the constraint counts as false, with a
+warning.
 
-That depends on the way to a state, and no answer of the evaluator may depend on earlier ones. So the number by which a
-state is known says it: the fingerprint, plus `_SPAN` for the first state beyond, or twice that for all later ones.
+Whether a state is checked thus depends on the path to it. But no reply of the evaluator may depend on earlier requests.
+So we encode the answer in the number that identifies the state. Within the constraints, that number is the state's
+fingerprint. We add `_SPAN` for the first state beyond the constraints, and twice `_SPAN` for all later states.
 """
 
 from collections.abc import Iterable
@@ -20,7 +22,7 @@ from vsync.modelcheck.evaluator.messages import State
 from vsync.modelcheck.evaluator.model import Model, fingerprint
 
 _SPAN: Final = 2**64
-"""How many fingerprints there are. Half of them are negative."""
+"""The number of possible fingerprints. They are signed 64-bit integers, so half of them are negative."""
 _HAS_NO_VALUE: Final = (
     "A constraint cannot be evaluated, so the invariants are not checked in the rest of the run. One that uses TLCGet "
     "has a value only in TLC's own search. Give the test a configuration whose constraints use only the variables."
@@ -35,7 +37,10 @@ class Constraints:
         self._exist = bool(len(model.tool.getModelConstraints()) or len(model.tool.getActionConstraints()))
 
     def number(self, state: Any, before: Any = None, number_before: State = 0) -> State:
-        """Returns the number of an initial state, or of one that follows the state `before`."""
+        """Returns the number that identifies a state, and that also encodes whether the run has left the constraints.
+
+        For any state but an initial one, pass the previous state as `before`, and its number as `number_before`.
+        """
         known_as = fingerprint(state)
         if _distance(number_before):
             return known_as + 2 * _SPAN
@@ -50,12 +55,17 @@ class Constraints:
 
 
 def is_checked(state: State) -> bool:
-    """Whether the invariants must hold in a state."""
+    """Returns whether TLC would check the invariants in a state: no earlier state of its run has violated a
+    constraint.
+    """
     return _distance(state) < 2
 
 
 def count_different(states: Iterable[State]) -> int:
-    """Returns how many states there are, however they were reached."""
+    """Returns the number of distinct states.
+
+    A state counts once, even if it occurs within and beyond the constraints.
+    """
     return len({each % _SPAN for each in states})
 
 

@@ -1,11 +1,15 @@
-r"""Decides what the steps of a relation count as, and thus what a test must take.
+r"""Decides under which names the steps of a next-state relation are counted, and so which actions a test must cover.
 
-An *action* is a definition that is one of several alternatives. If it chooses among further actions, as
-`Receive(m) == Vote(m) \/ Learn(m)` does, it counts as those. Its other alternatives are only its branches, and so are
-those that use a *helper*: a definition such as `Send` that is also a part of some action.
+An *action* is a definition that is one of several alternatives. An action may itself choose among further actions, as
+`Receive(m) == Vote(m) \/ Learn(m)` does. A step is then counted under the inner action, and a test must take both
+`Vote` and `Learn`.
 
-The *top* of the relation is what comes before the first action, through the definitions without parameters that wrap
-it. There an alternative without a name counts too, under the text of the conjunct that tells it from the others.
+Other alternatives inside an action are not counted separately. That applies to an alternative without a name, and to
+one that uses a *helper*: a definition such as `Send` that is also a part of some action.
+
+The *top* of the relation is the formula above the first actions, including definitions without parameters that only
+wrap the relation. At the top, an alternative without a name is counted too. Its *label* is the text of a conjunct that
+distinguishes it from the other alternatives.
 """
 
 from collections import Counter
@@ -20,19 +24,20 @@ from vsync.modelcheck.evaluator.wording import cut
 LABEL_LENGTH_MAX: Final = 80
 
 _Path = tuple[str | Part, ...]
-"""A lineage in which an alternative without a name stands for the label that it will get."""
+"""A lineage under construction. An unnamed alternative appears as its `Part`, because its label is chosen later."""
 _Found = dict[Part, _Path]
 
 
 class _Spot(NamedTuple):
-    """Where a part stands, within the last definition of the `path`.
+    """Describes the surroundings of a subformula, which decide whether it is counted as an action.
 
     Attributes:
-        is_top: Whether that definition is no action, but the relation or a wrapper.
-        has_labels: Whether alternatives without a name count here.
-        is_chosen: Whether it is one of several alternatives.
-        is_bare: Whether it is all of a disjunct, without a condition.
-        is_accompanied: Whether a conjunct beside it also changes variables.
+        path: The definitions that lead to the subformula. It stands in the last of them.
+        is_top: Whether that last definition is the relation or a wrapper of it, and not an action.
+        has_labels: Whether unnamed alternatives are counted here.
+        is_chosen: Whether the subformula is one of several alternatives.
+        is_bare: Whether the subformula is a whole disjunct, without a condition.
+        is_accompanied: Whether a conjunct beside the subformula also changes variables.
     """
 
     path: _Path
@@ -44,18 +49,22 @@ class _Spot(NamedTuple):
 
 
 class Counting:
-    """The names of the steps of the relation with this tree and `name`.
+    """Works out the names under which the steps of a next-state relation are counted for a test's coverage.
+
+    `root` is the relation's tree, and `name` is its name. A *lineage* is such a name for a step: the definitions from
+    the relation down to the action, such as `("Next", "Receive", "Vote")`.
 
     Attributes:
-        lineages: For each part that counts, what a step through it counts as, unless a part further down counts too.
-        required: The lineages that a test must take.
-        labels: The names of the alternatives that have none of their own.
+        lineages: The lineage of each counted part. A step gets the lineage of the innermost counted part that it
+            passes.
+        required: The lineages that a test must cover.
+        labels: The generated names of the alternatives that have no name of their own.
     """
 
     def __init__(self, model: Model, root: Part, name: str) -> None:
         self._model = model
         places = {(each, part.node) for part in (root, *root.descendants()) for each in _names_of(part)}
-        self._uses = Counter(name for name, _ in places)  # in the text, however often the tree has each place
+        self._uses = Counter(name for name, _ in places)  # uses in the source, even if the tree repeats them
         self._namesakes = Counter(map(plain, {*self._uses, name}))
         top = _Spot((name,), is_top=True, has_labels=True)
         self._helpers: set[str] = set()
@@ -70,10 +79,12 @@ class Counting:
         self.required = list(dict.fromkeys(self.lineages[part] for part in _innermost(found)))
 
     def shown(self, name: str) -> str:
-        """Returns the name of a definition with its instances only if they tell it from another."""
+        """Returns the name of a definition for display: `Send` for `Left!Send`, unless another definition is also
+        `Send`.
+        """
         return name if self._namesakes[plain(name)] > 1 else plain(name)
 
-    # -- Each of these returns the parts that count in a part
+    # -- Each of these returns the counted parts within a part, with their lineages
 
     def _found(self, part: Part, spot: _Spot) -> _Found:
         if not part.has_primes:
@@ -89,7 +100,7 @@ class Counting:
         return self._found(part.parts[0], spot) if part.parts else {}
 
     def _in_arguments(self, part: Part, spot: _Spot) -> _Found:
-        """Counts the actions that a definition is given as if they stood in its place."""
+        """Returns the counted actions that are passed as arguments in a call, as if they stood in place of the call."""
         given = [each.node for each in part.arguments.values()]
         found: _Found = {}
         for below in part.descendants():
@@ -112,7 +123,7 @@ class Counting:
         found = self._found(part.parts[0], inside) if part.parts else {}
         actions = list(_innermost(found).values())
         if len(actions) > 1 and len(set(actions)) == 1 and not inside.is_top:
-            found = {}  # its branches all use one definition, so it does not choose among actions
+            found = {}  # all its alternatives use the same definition, so it does not choose among actions
         is_only_action = len(spot.path) == 1 and not spot.is_accompanied
         return {part: path} | found if found or spot.is_chosen or is_only_action else {}
 
@@ -144,17 +155,26 @@ class Counting:
         return found
 
     def _chooses(self, part: Part, spot: _Spot) -> bool:
-        r"""Whether a conjunct has several things that count. `Send(m) \/ UNCHANGED msgs` only has branches."""
+        r"""Returns whether a conjunct chooses among actions that a test has to cover separately.
+
+        Inside an action, this needs at least two different actions, so `Send(m) \/ UNCHANGED msgs` does not qualify. At
+        the top of the relation, one is enough.
+        """
         return len(set(_innermost(self._found(part, spot)).values())) > (0 if spot.is_top else 1)
 
     def _own_names(self, part: Part, choosing: list[Part], spot: _Spot) -> _Path:
-        r"""Returns the names of an alternative such as `Vote /\ Tick`. The last one tells it from the others."""
+        r"""Returns the names under which to count an alternative that is a conjunction of actions, such as `Vote /\
+        Tick`.
+
+        We prefer names that the relation uses nowhere else, so that the last name identifies this alternative. The
+        conjuncts in `choosing` are left out, because they are counted by their own alternatives.
+        """
         names = [_name_of(each) for each in _conjuncts(part) if _name_of(each) and each not in choosing]
         unique = [name for name in names if self._uses[name] == 1]
         if not spot.is_top:
             return tuple(unique[:1]) if spot.is_bare and not spot.is_accompanied else ()
         further = [name for each in choosing for below in (each, *each.descendants()) for name in _names_of(below)]
-        # A name that other alternatives have too would be taken with this one, and would excuse it.
+        # Avoid a name that other alternatives share. Taking any of them would make this alternative seem covered.
         if unique or any(self._uses[name] == 1 for name in further):
             return tuple(reversed(unique))
         return (part,) if spot.has_labels else tuple(names)
@@ -182,13 +202,16 @@ def _names_of(part: Part) -> set[str]:
 
 
 def _name_of(part: Part) -> str:
-    """Returns the name under which a part can count. A definition that is given an action only wraps that."""
+    """Returns the action name under which a part can be counted for coverage, or an empty string if it has none.
+
+    A call that receives an action as an argument has none, because it only wraps that action.
+    """
     is_wrapper = any(each.has_primes and operator(each.node) != "'" for each in part.arguments.values())
     return min(_names_of(part)) if len(_names_of(part)) == 1 and not is_wrapper else ""
 
 
 def _effects(part: Part) -> list[Part]:
-    """Returns those of its parts that can change a variable."""
+    """Returns the children of a part that can change a variable. Guards and UNCHANGED are left out."""
     primed = [each for each in part.parts if each.has_primes and each.kind not in ("unchanged", "changed")]
     return [each for each in primed if operator(each.node) != "UNCHANGED"]
 

@@ -30,41 +30,55 @@ T = TypeVar("T")
 _Path = tuple[Expression, ...]
 
 SEARCHED_MAX: Final = 200
-"""From how many of the possible states the false condition is looked for."""
+"""The most states that we search for the false condition, if the specification can be in several states."""
 _NO_EXPLANATION: Final = Exception
-"""The search also evaluates what TLC would not reach, and may fail there. That must not cost the verdict."""
+"""The exceptions that we suppress while we build an explanation.
+
+The search also evaluates formulas that TLC would not reach, and may fail there. The verdict must still be reported.
+"""
 
 
 class Explanation:
-    """Looks for the way through an action that comes furthest, and returns lines about it.
+    """Builds the lines of text that explain why the specification does not allow a step.
 
-    `mentioned` are the values that the step names. Of a long set, the element that is most like them is shown.
+    An action can fail along several evaluation paths. We report the false condition on the path that has passed the
+    most conditions, because that path is most likely the intended one.
+
+    `mentioned` are the values that the step names. Of a long set, we show the element that is most similar to them.
 
     Attributes:
-        history: The state that is searched next and those before it, each with the line of the log that led to it.
+        history: The state that is searched next and its predecessors, each with the number of the log's line that led
+            to it. The caller sets this.
     """
 
     def __init__(self, model: Model, mentioned: Iterable[Packed] = (), line_parameter: str = "Vsync_e") -> None:
         self._model, self._mentioned = model, list(mentioned)
         # A user's `Differing` and `Broken` are ordinary definitions.
         self._search = Search(TraceNames(differing="Vsync_", broken="Vsync_", line=line_parameter))
-        self._noted: Obstacle | None = None  # one that is no conjunct, if it comes further than the search
+        self._noted: Obstacle | None = None  # the best obstacle from `note_argument` or `note_true`
         self._noted_passed = -1
         self._states = 1
         self.history: Sequence[tuple[int, Any]] = ()
         self._best_history: Sequence[tuple[int, Any]] = ()
 
-    # -- Looking for the false condition. The definitions in `entered` and `passed` true conditions lead to it.
+    # -- Looking for the false condition. `entered` has the calls around it, and `passed` counts the true conditions
+    # before it.
 
     def some_of(self, states: Sequence[T]) -> Sequence[T]:
-        """Returns those of the possible states that are worth searching."""
+        """Returns the first `SEARCHED_MAX` of the possible states, and remembers their total number for the
+        explanation.
+        """
         self._states = len(states)
         return states[:SEARCHED_MAX]
 
     def follow(
         self, conjuncts: Sequence[Formula], state: Any, entered: Sequence[Formula] = (), passed: int = 0
     ) -> None:
-        """Goes through a conjunction, and notes where it is false."""
+        """Evaluates a conjunction in a state, and remembers its false condition if no earlier path has come further.
+
+        `entered` has the calls of definitions that enclose the conjunction. `passed` is the number of conditions that
+        were true on the path to it.
+        """
         parts, above = ([self._model.expression(each, state) for each in some] for some in (conjuncts, entered))
         best = self._search.path
         with suppress(_NO_EXPLANATION):
@@ -75,19 +89,25 @@ class Explanation:
     def note_argument(
         self, name: str, given: Any, sign: str, allowed: Formula, state: Any, entered: Sequence[Formula], passed: int
     ) -> None:
-        """Notes that an argument is not in its set, or not the computed one. With none given, the set is empty."""
+        r"""Records, as a possible explanation, that the specification does not allow the value `given` for an argument.
+
+        The failed condition is `name sign allowed`, where `sign` is `\in` or `=`. `given` is None if the caller gave no
+        value, and the set `allowed` is empty. `entered` and `passed` are as for `follow`.
+        """
         right = self._model.expression(allowed, state)
         terms = [] if given is None else [Term(text=name, value=_text(given))]
         terms.append(Term(text=right.source, value=_text(right.value)))
         self._note(f"{name} {sign} {right.source}", right, terms, entered, passed)
 
     def note_true(self, condition: Formula, state: Any, entered: Sequence[Formula], passed: int) -> None:
-        """Notes that an IF or a CASE takes an earlier arm."""
+        """Records, as a possible explanation, that an IF or CASE misses the wanted arm because an earlier condition is
+        true.
+        """
         formula = self._model.expression(condition, state)
         self._note(f"~ ({formula.source})", formula, [], entered, passed)
 
     def false_conditions(self) -> list[str]:
-        """Returns the lines on the condition at which the best way has ended."""
+        """Returns lines that describe the false condition on the evaluation path that has come furthest."""
         lines = []
         with suppress(_NO_EXPLANATION):
             obstacles = [self._noted] if self._noted and self._noted_passed > self._search.passed else self._searched()
@@ -97,7 +117,12 @@ class Explanation:
     # -- Other reasons
 
     def nearest_state(self, differences: Sequence[Sequence[tuple[str, Any, Any]]], who: str, when: str) -> list[str]:
-        """Tells the state with the fewest differences, each of which is a name, the right value and the given one."""
+        """Returns lines that compare the observed variables with the closest state that the specification allows.
+
+        `differences` has a list for each allowed state. An item has a variable's name, its value in that state, and its
+        observed value. `who` names the source of the observed values, such as "the code". `when` is appended to
+        "differs".
+        """
         self._states = len(differences)
         lines = []
         for name, right, given in min(differences, key=len)[: wording.SHOWN_MAX]:
@@ -108,7 +133,7 @@ class Explanation:
         return self._finished(lines, "nearest")
 
     def changes(self, before: Any, after: Any) -> list[str]:
-        """Says what a step changes."""
+        """Returns lines that show the old and new values of the first few variables that a step changes."""
         lines, changed = [], 0
         for variable in before.getVars():
             old, new = (_text(state.lookup(variable.getName())) for state in (before, after))
@@ -120,7 +145,10 @@ class Explanation:
         return self._finished(lines, "")
 
     def outside(self, relation: Formula | None, before: Any, after: Any) -> list[str]:
-        """Says what a step changes that the relation forbids, and which of its actions comes nearest."""
+        """Returns lines that explain a step that the next-state relation forbids.
+
+        The lines show what the step changes, and which action of the relation comes closest to allowing the step.
+        """
         lines = []
         with suppress(_NO_EXPLANATION):
             miss = nearest(self._model.expression(relation, before, after)) if relation else None
@@ -141,7 +169,10 @@ class Explanation:
             self._noted_passed = passed
 
     def _searched(self) -> list[Obstacle]:
-        """Returns what the search has found, with the line since which each value is so."""
+        """Returns the false conditions that `follow` has found.
+
+        Each value in a condition is annotated with the line of the log that last changed it, if that is known.
+        """
         obstacles = []
         for path in _worth_telling(self._search.path) if self._search.path else ():
             [obstacle] = attrs.evolve(self._search, path=path).obstacles()
@@ -152,7 +183,10 @@ class Explanation:
         return [each for each in obstacles if each.module not in GENERATED]
 
     def _since(self, part: Expression | None) -> int | None:
-        """Returns the line that has given an expression its value; None if no remembered one has."""
+        """Returns the number of the log's line that last changed the value of an expression.
+
+        Returns None if the value is the same in all the states that we remember.
+        """
         if part is None:
             return None
         for (line, _), (_, earlier) in zip(self._best_history, self._best_history[1:], strict=False):
@@ -183,9 +217,15 @@ class Explanation:
 
 
 def _worth_telling(path: _Path) -> list[_Path]:
-    """Returns the paths to the whole disjunction that a false condition is part of, and to that if it says more.
+    """Chooses which formulas to show for a false condition.
 
-    Among actions, the one with a name or the one that has passed a condition was meant, so no others are told.
+    `path` leads through the enclosing formulas to the condition.
+
+    If the condition is in a disjunction, we show the whole disjunction, and also the condition itself if it adds
+    detail. Each is returned as a prefix of `path`.
+
+    A disjunction of actions is not shown if the failed action has a name, or has passed an earlier condition. That
+    action was evidently the intended one.
     """
     end, says_more, is_specific = len(path), False, False
     for index in reversed(range(len(path) - 1)):

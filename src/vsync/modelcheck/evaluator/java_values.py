@@ -1,4 +1,4 @@
-"""Turns packed values into TLC's objects, and back."""
+"""Converts TLA+ values between their packed Python form (see `packed_values`) and TLC's Java objects."""
 
 from collections.abc import Iterator, Set
 from functools import cache, partial
@@ -16,14 +16,16 @@ _KINDS: Final = ("", "Int", "Bool", "String", "Model", "SetEnum", "Tuple", "Reco
 
 
 class JavaValues:
-    """The values of one model. A string among `model_values` stands for that model value, except as one of
-    the `fields` of a record.
+    """Converts the values of one model between their packed Python form and TLC's Java objects.
 
-    Each call of Java takes microseconds, and most parts of a value recur from step to step. So both directions have
+    A string in `model_values` is converted to the model value of that name, except where it is one of the `fields` of a
+    record.
+
+    Each call into Java takes microseconds, and most parts of a value recur from step to step. So both directions have
     caches, which grow until `forget` is called.
 
     Attributes:
-        of: Returns TLC's object for a packed value.
+        of: A function that returns TLC's object for a packed value.
     """
 
     def __init__(self, alphabet: Alphabet, model_values: Set[str], fields: Set[str]) -> None:
@@ -97,9 +99,10 @@ class JavaValues:
         return self._class["FcnRcd"](self._many(keys), self._many([pairs[key] for key in keys]), False)
 
     def _sorted_fields(self, keys: frozenset[Packed]) -> tuple[list[Packed], Any] | None:
-        """Returns the keys of a record in TLC's order, and its array of their names; None if they are no record's.
+        """Returns the field names of a record in TLC's order, both as a list and as a Java array.
 
-        All records with these keys share that array, which TLC would sort in place if it were in another order.
+        Returns None if a function with these keys is not a record. All records with these keys share the array. It must
+        already be in TLC's order, because TLC would otherwise sort it in place.
         """
         if not packed_values.is_record(keys, self._model_values, self._field_names):
             return None

@@ -1,12 +1,14 @@
-"""Follows the lines of a log through a trace module, for `vsync.modelcheck.validation.own`.
+"""Replays the lines of a log through a user's trace module, for `vsync.modelcheck.validation.own`.
 
-Where a line leaves a choice, every alternative is followed. So between two lines there is a set of *positions*, each a
-state with the way to it. `Unrecorded` adds to that set, `Step` leads to the next, and `After` thins that out. The log
-is rejected when none is left.
+A line may allow several next states, and we follow all of them. So between two lines there is a set of *positions*. A
+position is a possible state together with the path that led to it. Three definitions of the trace module change this
+set. `Unrecorded` adds the states that unlogged steps can reach. `Step` leads to the positions after the line. `After`
+removes the positions that contradict the line's recorded variables. The log is rejected when no position is left.
 
-Each step must also be one of the next-state relation, or change nothing. If the user has named the relation, a step
-that it forbids is dropped. If the module's `Next` was only assumed, or cannot be evaluated, the position is kept with a
-*doubt*, so that a later line can still be rejected. The log holds if a position without a doubt reaches its end.
+Each step must also satisfy the next-state relation, or change nothing. If the user has named the relation, a step that
+it forbids is dropped. If we have only assumed that the relation is `Next`, or cannot evaluate it, the position is
+retained with a *doubt*, so that a later line can still be rejected. The log is valid if a position without a doubt
+reaches its end.
 """
 
 import pickle
@@ -26,11 +28,15 @@ from vsync.modelcheck.evaluator.wording import reason_in
 
 ASSUMED_RELATION: Final = "Next"
 REMEMBERED: Final = 500
-"""How many earlier states a position keeps at least, to say since which line a value is so."""
+"""The least number of earlier states that a position retains. Explanations use them to say which line set a value."""
 
 
 def definitions_for(source: ModelSource) -> str:
-    """Returns what the root module needs for `Logs`. An `After` of a module that it extends means nothing here."""
+    """Returns the TLA+ definitions through which `Logs` calls a trace module's `Step`, `Unrecorded` and `After`.
+
+    They are added to the generated root module. `Unrecorded` and `After` count only if the trace module defines them
+    itself, since a module that it extends may use these names for something else.
+    """
     own = source.modules[source.name].definitions
     actions = {"Vsync_Step": "Step(Vsync_e)"}
     if "Unrecorded" in own:
@@ -44,7 +50,14 @@ def definitions_for(source: ModelSource) -> str:
 
 @attrs.define
 class _Position:
-    """A state, the number of the line that has led to it from the position `before`, and the first doubt on the way."""
+    """A state in which the specification may be after some lines of a log.
+
+    Attributes:
+        known_as: The state's fingerprint.
+        line: The number of the log's line that has led to this state.
+        before: The previous position.
+        doubt: The first step on the path to this state that the next-state relation has not confirmed, if any.
+    """
 
     state: Any
     known_as: int
@@ -61,7 +74,7 @@ class _Position:
 
 @attrs.frozen
 class _Line:
-    """A step of the log: the number of its line, the fields of its record, and that record for TLC."""
+    """One step in a log: its line number, its fields as packed values, and the same fields as a TLC record."""
 
     number: int
     fields: dict[str, Packed]
@@ -73,7 +86,7 @@ class _Line:
 
     @property
     def named(self) -> list[Packed]:
-        """Its arguments and its process."""
+        """The values that the line names: the arguments of its action, and its process if it has one."""
         given = self.fields["arguments"]
         is_record = isinstance(given, tuple) and given[0] == "function"
         arguments = [value for _, value in given[1]] if is_record else [given]
@@ -93,9 +106,10 @@ class _Stopped(Exception):
 
 
 class Logs:
-    """Follows one log after another. `relation` is the name in the configuration, if any.
+    """Checks logs against a trace module, one log at a time: call `begin`, then `follow`, and then `end`.
 
-    `on_step` is told how many steps come before the one that is evaluated next.
+    `relation` is the name of the next-state relation in the configuration, or empty if the configuration names none.
+    `on_step` is called before each step, with the number of steps of the log that precede it.
     """
 
     def __init__(self, model: Model, relation: str, on_step: Callable[[int], None]) -> None:
@@ -113,13 +127,19 @@ class Logs:
         self._explains = False
 
     def begin(self, explains: bool) -> Stop | None:
-        """Begins a log. Unless it `explains`, a stop has no explanation."""
+        """Starts to check a new log. Returns a `Stop` if the specification has no initial state, and otherwise None.
+
+        `explains` says whether a rejection should come with an explanation.
+        """
         self._positions = [_Position(state, known_as) for known_as, state in self.model.initial_states.items()]
         self._index, self._explains = 0, explains
         return None if self._positions else Stop(kind="start", index=0)
 
     def follow(self, steps: Sequence[tuple[int, bytes]]) -> Stop | None:
-        """Takes further steps, each the number of a line and its pickled record."""
+        """Checks further steps of the current log. Returns None if all are accepted, or else a `Stop` with the reason.
+
+        Each step is a line number and the line's pickled record.
+        """
         self.model.values.of.cache_clear()  # a log's values can be large
         for number, pickled in steps:
             self._on_step(self._index)
@@ -138,7 +158,13 @@ class Logs:
         return None
 
     def end(self) -> Stop | None:
-        """Returns the doubt that came latest, if each position has one."""
+        """Finishes the current log.
+
+        Returns None if the next-state relation confirms every step of some path through it.
+
+        Otherwise each path has a first unconfirmed step (a *doubt*), and the result describes the latest of these
+        steps.
+        """
         doubts = [each.doubt for each in self._positions if each.doubt]
         return max(doubts, key=lambda doubt: doubt.index) if len(doubts) == len(self._positions) else None
 
@@ -163,7 +189,9 @@ class Logs:
         self._positions = list(reached.values())
 
     def _with_unrecorded(self, line: _Line) -> list[_Position]:
-        """Returns the positions from which the line may be taken."""
+        """Returns the current positions, and all positions that unlogged (`Unrecorded`) steps can reach before the
+        line.
+        """
         reached = {each.known_as: each for each in self._positions}
         unrecorded = self._unrecorded and self.model.action([self.model.applied(self._unrecorded, line.record)])
         for position in (waiting := list(self._positions)):
@@ -176,7 +204,11 @@ class Logs:
     def _arrives(
         self, reached: dict[int, _Position], position: _Position, state: Any, line: _Line, kind: Hashable
     ) -> list[_Position] | None:
-        """Adds the position after a step, and returns it if that is news; returns None if the step is forbidden."""
+        """Adds to `reached` the position that results from a step from `position` to `state`.
+
+        Returns a list with the new position, or an empty list if `reached` already has the state and nothing is gained.
+        Returns None if the next-state relation forbids the step.
+        """
         known_as = fingerprint(state)
         earlier = reached.get(known_as)
         if earlier and not earlier.doubt:
@@ -193,7 +225,12 @@ class Logs:
         return [reached[known_as]]
 
     def _objection(self, before: Any, after: Any, line: _Line, kind: Hashable) -> Stop | None:
-        """Returns what the next-state relation has against a step."""
+        """Checks a step against the next-state relation.
+
+        Returns None if the step is allowed, or else a `Stop` that says why not.
+
+        There is also a `Stop` if the relation does not exist or cannot be evaluated.
+        """
         if self._relation is None:
             return Stop(kind="unknown", index=self._index)
         if self._relation.allows_all:
@@ -208,7 +245,11 @@ class Logs:
         return Stop(kind="outside", index=self._index, details=tuple(Explanation(self.model).changes(before, after)))
 
     def _differences(self, line: _Line, before: Any, after: Any) -> list[tuple[str, Any, Any]]:
-        """Returns the name of each recorded variable that differs, with the value in `After` and the recorded one."""
+        """Compares the variables that a line has recorded with the values that the trace module's `After` gives for a
+        step.
+
+        Returns the name, the expected value and the recorded value of each variable that differs.
+        """
         variables = line.variables
         if not variables:
             return []
@@ -242,7 +283,12 @@ class Logs:
         differing: Sequence[list[tuple[str, Any, Any]]],
         forbidden: Sequence[tuple[Any, Any]],
     ) -> list[str]:
-        """Tells the alternative that came furthest: to the relation, to `After`, or into `Step`."""
+        """Returns lines that explain why a line of the log is rejected.
+
+        A step has to pass `Step`, then the comparison with `After`, and then the next-state relation. We explain the
+        attempt that came furthest. `differing` has the attempts that failed at `After`, and `forbidden` those that
+        failed at the relation.
+        """
         source = self.model.source
         parameter = source.modules[source.name].definitions["Step"].parameters[0]
         explanation = Explanation(self.model, line.fields.values(), line_parameter=parameter)
@@ -253,7 +299,7 @@ class Logs:
         if differing:
             return explanation.nearest_state(differing, "the trace", " after the step")
         step = self.model.applied(self.model.definition("Vsync_UncountedStep"), line.record)
-        # Of the ways that come equally far, the last one is told. That should be the one without unrecorded steps.
+        # If several paths come equally far, the last one is reported. That should be the path without unrecorded steps.
         for position in reversed(explanation.some_of(positions)):
             explanation.history = [(each.line, each.state) for each in position.way_back()]
             explanation.follow([step], position.state)

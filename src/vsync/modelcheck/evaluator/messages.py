@@ -1,4 +1,4 @@
-"""What the evaluator's process is given and what it answers. All of it is pickled."""
+"""The types of the requests and replies that pass between the evaluator's two processes. All of them are pickled."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -12,28 +12,34 @@ from vsync.modelcheck.tla.tla_source import Module
 
 ROOT: Final = "VsyncRoot"
 GENERATED: Final = (ROOT, "VsyncValues", "VsyncGiven")
-"""The modules that are written around the user's. Except for `Given`, all their names begin with `Vsync_`."""
+"""The modules that we generate around the user's module. Except for `Given`, all names in them begin with `Vsync_`."""
 STATES_MAX: Final = 5_000
-"""In how many states a run may leave the specification."""
+"""The most states in which the specification may possibly be at one point of a run or a log."""
 BRANCHES_MAX: Final = 1_000
-"""In how many ways TLC may take a line of a log from one state. More would take about a second for each line."""
+"""The most evaluation paths by which TLC may take one line of a log from one state.
+
+More would take about a second for each line.
+"""
 
 State = int
-"""The caller knows a state by its fingerprint, which `constraints` may have shifted."""
+"""The number that identifies a state to the caller: its fingerprint, plus an offset that `constraints` may add."""
 Lineage = tuple[str, ...]
 """The definitions that choose an action, and then the action: `("Next", "Receive", "Vote")`."""
 Edge = tuple[State, State, tuple[Lineage, ...]]
-"""A step from one state to another, and what it counts as. In `(A \\/ B) /\\ (C \\/ D)`, that is two actions."""
+r"""A step: the state before it, the state after it, and the actions under which it is counted.
+
+A step of `(A \/ B) /\ (C \/ D)` is counted under two actions.
+"""
 
 
 class Step(NamedTuple):
-    """All that an action can do from some states.
+    """The result of taking an action from a set of possible states.
 
     Attributes:
-        states: Those that it leads to, also with unrecorded actions after it, sorted.
-        edges: Its own steps.
-        unrecorded: The steps of those further actions.
-        broken: One of the states in which an invariant is false.
+        states: The states that can follow, sorted. They include those that unrecorded actions can reach afterwards.
+        edges: The steps of the action itself.
+        unrecorded: The steps of the unrecorded actions that can follow it.
+        broken: One of the resulting states in which an invariant is false, or None.
     """
 
     states: tuple[State, ...]
@@ -44,13 +50,13 @@ class Step(NamedTuple):
 
 @attrs.frozen(kw_only=True)
 class ModelSource:
-    """A module with its constants.
+    """All that the child process needs to load a model: a TLA+ module, its configuration and its constants.
 
     Attributes:
         name: The name of the module.
-        modules: Itself and all that it uses, except the standard ones.
+        modules: The module and all modules that it uses, except the standard ones.
         folders: Where TLC looks for anything else, such as the classes that override a module.
-        configuration: The text of a `.cfg`.
+        configuration: The text of a `.cfg` file.
         constants: Values for further constants, or in place of definitions.
         given: The value of `Given` in the module `VsyncGiven`.
         model_values: The strings that stand for model values of the configuration.
@@ -69,7 +75,7 @@ class ModelSource:
 
 @attrs.frozen(kw_only=True)
 class Stop:
-    """Why a log does not hold.
+    """The reason why a log was not accepted, and the step at which that happened.
 
     Attributes:
         kind: What has happened.
@@ -77,14 +83,14 @@ class Stop:
             - "rejected": the specification does not allow the step;
             - "start": there is no initial state;
             - "error": TLC cannot evaluate the step, for the reason in `details`;
-            - "incomparable": it cannot compare a recorded variable, for the reason in `details`;
+            - "incomparable": TLC cannot compare a recorded variable, for the reason in `details`;
             - "uncompared": a recorded variable is none of the fields of `After`, which are in `details`;
-            - "crowded", "branching": there are more than `STATES_MAX` states, or `BRANCHES_MAX` ways;
-            - "outside": the step is none of a next-state relation that the user has not named;
-            - "unknown": that relation does not exist, or cannot be evaluated, for the reason in `details`.
-        index: How many steps come before it.
+            - "crowded", "branching": there are more than `STATES_MAX` states, or `BRANCHES_MAX` evaluation paths;
+            - "outside": `Next` forbids the step, but the user has not named it as the next-state relation;
+            - "unknown": the relation does not exist, or cannot be evaluated, for the reason in `details`.
+        index: How many steps of the log come before the step in question.
         details: For "rejected" and "outside", the lines of the explanation.
-        passes_step: Whether `Step` allows a step that is rejected.
+        passes_step: Whether the trace module's `Step` allowed the rejected step, so that a later check rejected it.
     """
 
     kind: Literal[
@@ -96,14 +102,17 @@ class Stop:
 
 
 class Unparsable(InputError):
-    """The modules have a mistake that no constants would cure."""
+    """The TLA+ modules cannot be loaded whatever the constants are, because one is missing or does not parse."""
 
 
 class CannotEvaluate(InputError):
-    """TLC has no value for an expression."""
+    """TLC has failed to evaluate an expression."""
 
 
 class TooSlow(EngineTimeout):
-    """One evaluation took too long, and the process has ended. In a log, `index` steps come before that one."""
+    """One evaluation took too long, so the child process has ended.
+
+    If a log was being checked, `index` is the number of steps before the slow step.
+    """
 
     index = 0

@@ -21,11 +21,15 @@ from vsync.modelcheck.tla.values import STRING
 from vsync.modelcheck.tlc.embedded.expressions import Expression, Run, is_a, load
 
 BRANCHING: Final = "Vsync_branching"
-"""In the error of a step that has more than `BRANCHES_MAX` ways between `Vsync_SetWays(0)` and `Vsync_CountWay(1)`."""
+"""The text by which we recognize the error that a step has more than `BRANCHES_MAX` evaluation paths.
+
+`Vsync_SetWays(0)` resets the count of paths, and `Vsync_CountWay(1)` raises the error.
+"""
 
 # The standard modules are LOCAL, so that a specification may have its own `Print` or `+`.
 _STANDARD: Final = "LOCAL INSTANCE Integers\nLOCAL INSTANCE TLC"
-# Only an error gets TLC out of a step. The registers below this one are left to the specification.
+# Only an error can abort TLC's evaluation of a step, so we count its paths in a TLCSet register and assert a limit. The
+# registers below number 10000 are left to the specification.
 _OPERATORS: Final = rf"""
 Vsync_And(Vsync_a, Vsync_b) == Vsync_a /\ Vsync_b
 Vsync_Stays(Vsync_v) == UNCHANGED Vsync_v
@@ -59,7 +63,7 @@ class Output:
         self._stream.println(f"Warning: {text}\n(Use the -nowarning option to disable this warning.)")
 
     def take(self) -> str:
-        """Returns what they have printed since the last call."""
+        """Returns what TLC and its parser have printed since the last call."""
         if not self._bytes.size():
             return ""
         text = str(self._bytes.toString("UTF-8"))
@@ -68,13 +72,14 @@ class Output:
 
 
 class Model:
-    """The module of `source`, with further `definitions`. It replaces any model that this JVM had before.
+    """A TLA+ module that is loaded into TLC's evaluator. Loading it replaces any model that this JVM had before.
 
-    Raises Unparsable if the modules have a mistake, and InputError if TLC cannot begin with the constants.
+    `definitions` is further TLA+ text for the generated root module, which extends the module of `source`. Raises
+    Unparsable if the modules have a mistake, and InputError if TLC cannot begin with the constants.
 
     Attributes:
         tool: TLC's evaluator.
-        output: What it prints.
+        output: Collects what TLC prints.
         empty: The context that binds no name.
     """
 
@@ -89,7 +94,9 @@ class Model:
         self.empty = JClass("tlc2.util.Context").Empty
         self._root = self.tool.getSpecProcessor().getRootModule()
         self._action = JClass("tlc2.tool.Action")
-        self._parts: dict[int, tuple[Any, list[Any], Any]] = {}  # each definition, which keeps its id, and its parts
+        # Caches the parameters and body of each definition by its `id`. The entry also holds the definition, so that
+        # the `id` is not reused.
+        self._parts: dict[int, tuple[Any, list[Any], Any]] = {}
         self._both = self.definition("Vsync_And")
         self._subscripts = {False: self.definition("Vsync_Stays"), True: self.definition("Vsync_Changes")}
         for each, is_axiom in zip(self.tool.getAssumptions(), self.tool.getAssumptionIsAxiom(), strict=True):
@@ -97,9 +104,9 @@ class Model:
                 raise InputError(f"the constants violate an ASSUME ({self.place(each)}): choose others")
 
     def definition(self, name: str) -> Any:
-        """Returns what a defined name stands for after the configuration's replacements; None if it is not defined.
+        """Looks up a name, and returns TLC's object for its definition, after the configuration's replacements.
 
-        For a definition that TLC has computed in advance, that is its value.
+        Returns None if the name is not defined. If TLC has computed the definition in advance, this returns the value.
         """
         defined = self._root.getOpDef(name)
         return None if defined is None else self.tool.lookup(defined, self.empty, False)
@@ -115,11 +122,13 @@ class Model:
         return Formula(body, context)
 
     def subscript(self, formula: Formula, *, changes: bool) -> Formula:
-        """Returns the action that says that an expression changes, or that it does not."""
+        """Returns the formula `v' # v` if `changes` is true, and otherwise `UNCHANGED v`, where v is the given
+        formula.
+        """
         return self.applied(self._subscripts[changes], self.tool.getVal(*formula, False))
 
     def substituted(self, node: Any, context: Any) -> Any:
-        """Returns the context with what an INSTANCE substitutes."""
+        """Returns `context` extended with the substitutions of an INSTANCE. `node` is TLC's syntax node for them."""
         inner = context
         for each in node.getSubsts():
             name, value = each.getOp(), self.tool.getVal(each.getExpr(), context, False)
@@ -130,7 +139,10 @@ class Model:
         return inner
 
     def with_draws(self, node: Any, context: Any) -> Any:
-        """Returns the context in which a LET draws its random values only once, if TLC has the repair RANDOM_LET."""
+        """Returns a context for the body of a LET in which each of the LET's random values is drawn only once.
+
+        That needs a TLC with our repair RANDOM_LET. With any other TLC, `context` is returned unchanged.
+        """
         if not hasattr(self.tool, "withDraws"):
             return context
         return self.tool.withDraws(node, context, JClass("tlc2.tool.coverage.CostModel").DO_NOT_RECORD)
@@ -142,22 +154,28 @@ class Model:
         return {fingerprint(each): each for each in states}
 
     def action(self, conjuncts: Sequence[Formula]) -> Any:
-        """Returns TLC's object for a conjunction."""
+        """Returns a TLC `Action` object for the conjunction of some formulas."""
         whole = conjuncts[-1]
         for each in reversed(conjuncts[:-1]):
             whole = self.applied(self._both, self.tool.getVal(*each, False), self.tool.getVal(*whole, False))
         return self._action(*whole)
 
     def next_states(self, action: Any, state: Any) -> list[Any]:
-        """Returns a state for each way in which an action can follow this one. Raises CannotEvaluate."""
+        """Returns the states that an action can lead to from `state`. A state may occur more than once.
+
+        Raises CannotEvaluate if TLC fails, or if the action leaves a variable without a value.
+        """
         return self._complete(self.call("getNextStates", action, state), "it", "'")
 
     def is_enabled(self, action: Any, state: Any) -> bool:
-        """Whether there is such a way, even if it gives values only to some variables."""
+        """Returns whether an action can be taken in a state. The action need not give a value to every variable."""
         return bool(self.call("getNextStates", action, state).size())
 
     def call(self, method: str, *arguments: Any) -> Any:
-        """Returns what a method of TLC's evaluator returns. Raises CannotEvaluate, with the place of an error."""
+        """Calls a method of TLC's evaluator, and returns its result.
+
+        Raises CannotEvaluate if TLC fails. The message has the file and line of the error, if TLC can determine them.
+        """
         try:
             return getattr(self.tool, method)(*arguments)
         except JException as error:
@@ -171,12 +189,15 @@ class Model:
         raise CannotEvaluate(self.alphabet.restored(failed_placeholder(message) or reason_in(message, stack)))
 
     def expression(self, formula: Formula, state: Any, following: Any = None) -> Expression:
-        """Returns a formula in a state, or in a step, in the form that can be taken apart."""
+        """Wraps a formula in an `Expression`, with which its subformulas can be inspected and evaluated.
+
+        The formula is evaluated in `state`, and its primed variables in `following`.
+        """
         states = [state, state.createEmpty() if following is None else following]
         return Expression(Run(tool=self.tool, modules=self._modules, states=states, loop=1), *formula, 0)
 
     def text(self, node: Any) -> str:
-        """Returns a formula as it is written, on one line."""
+        """Returns the source text of a syntax node, on one line."""
         run = Run(tool=self.tool, modules=self._modules, states=[], loop=0)
         return self.alphabet.restored(Expression(run, node, self.empty, 0).source)
 
@@ -186,7 +207,10 @@ class Model:
 
     @cached_property
     def _modules(self) -> dict[str, Module]:
-        """The modules as TLC has read them. A stand-in may take more columns than its character."""
+        """The modules as TLC has read them, with stand-ins for the characters that TLC cannot parse.
+
+        TLC's column numbers refer to these texts, since a stand-in may take more columns than the original character.
+        """
         return modules_used(self._scratch / f"{ROOT}.tla", ())
 
     def _complete(self, vector: Any, what: str, prime: str) -> list[Any]:
@@ -202,7 +226,7 @@ class Model:
 
     def _loaded(self, output: Output) -> Any:
         for name in JClass("util.UniqueString").internTbl.toMap().values().toArray():
-            name.setLoc(-1)  # where the model before had its variable or definition of this name
+            name.setLoc(-1)  # forget the slot that the previous model used for this name
         try:
             return load(ROOT, [str(folder) for folder in (self._scratch, *self.source.folders)])
         except JException as error:
@@ -227,7 +251,7 @@ class Model:
 
 
 def fingerprint(state: Any) -> int:
-    """Returns the number by which TLC tells states apart. This also computes the values that it had put off."""
+    """Returns TLC's 64-bit hash of a state. This also forces the evaluation of the state's lazy values."""
     try:
         return int(state.fingerPrint())
     except JException as error:
@@ -235,7 +259,7 @@ def fingerprint(state: Any) -> int:
 
 
 def is_definition(target: Any) -> bool:
-    """Whether what a name stands for is a definition in TLA+, and neither a value nor an operator in Java."""
+    """Returns whether a looked-up name is a definition with a body in TLA+, and not a value or an operator in Java."""
     return is_a(target, "OpDefNode") and target.getBody() is not None
 
 

@@ -1,11 +1,16 @@
-r"""Takes the next-state relation apart, into a tree that has the body of each action in the place where it is used.
+r"""Turns the next-state relation into a tree, in which the body of each action is inlined where it is used.
 
-TLC cannot name every step. It splits the relation only under constant sets, so it calls all of
-`\E m \in msgs : m.to \in up /\ Receive(m)` just `Next`. Here that is a choice of m around a conjunction of a guard and
-a call. The tree is built once, so that following it in a state needs no look at TLC's syntax trees.
+TLC cannot name every step. It splits the relation only under quantifiers over constant sets. So it just calls every
+step of `\E m \in msgs : m.to \in up /\ Receive(m)` by the name `Next`. In our tree, that formula is a choice of m,
+which contains a conjunction of a guard and a call. The tree is built once, so that walking it in a state does not need
+to inspect TLC's syntax trees.
 
-Left whole are `\A`, `\E` over a primed set, a condition with primes and its arms, recursive definitions, definitions
-that are given an operator or have no primes, and all operators that TLC only evaluates, such as `~` and `=`.
+Some formulas are not split, and become leaves ("whole" parts):
+
+- `\A`, and `\E` over a set with primes;
+- a conditional whose condition has primes;
+- definitions that are recursive, receive an operator as an argument, or have no primes;
+- all operators that TLC only evaluates, such as `~` and `=`.
 """
 
 from __future__ import annotations
@@ -34,14 +39,17 @@ class Binder(NamedTuple):
 
 
 class Variable(NamedTuple):
-    r"""A variable of the `\E` that is this part."""
+    r"""A variable of an `\E`, identified by the quantifier's part in the tree and by the variable's name."""
 
     part: Part
     name: str
 
 
 class Argument(NamedTuple):
-    r"""What a call gives to a parameter. It may be just the `variable` of an `\E` around the call."""
+    r"""The expression that a call passes for one parameter.
+
+    `variable` is set if the expression is simply the variable of an `\E` around the call.
+    """
 
     node: Any
     has_primes: bool
@@ -50,22 +58,21 @@ class Argument(NamedTuple):
 
 @attrs.define(eq=False)
 class Part:
-    r"""A formula in the relation.
+    r"""A subformula of the next-state relation, as a node of our tree.
 
     Attributes:
-        kind: How it consists of its `parts`.
-
-            - "whole": it has none, and only TLC can evaluate it;
+        kind: How the formula is composed of its children, which are in `parts`.
+            - "whole": it has no children, and only TLC can evaluate it;
             - "all": their conjunction;
-            - "one": their disjunction, or with `conditions` the first whose condition is true or None;
+            - "one": their disjunction, or with `conditions` the first child whose condition is true or None;
             - "choose": an `\E` with these `binders`;
             - "call": the body of a `definition`, with `arguments` by the names of its parameters;
             - "let", "substitute": the body of a LET, or of a definition in an INSTANCE;
             - "unchanged", "changed": what `[A]_v` and `<<A>>_v` add to A. The node is v.
-        scope: The part around it that has bound its names, or None for the context of the relation.
-        name: For a call, that of the definition, after those of the instances that lead to it: `Left!Send`.
-        hidden_actions: For a whole part, such names of the actions in it.
-        hidden_choices: For a whole part, the variables of each `\E` with primes in it.
+        scope: The nearest enclosing part that binds names, or None if there is none.
+        name: For a call, the name of the definition, prefixed with its instances, such as `Left!Send`.
+        hidden_actions: For a "whole" part, the names of the actions that are used inside it.
+        hidden_choices: For a "whole" part, the variables of each `\E` with primes inside it.
     """
 
     kind: Kind
@@ -82,13 +89,13 @@ class Part:
     hidden_choices: set[str] = attrs.Factory(set)
 
     def descendants(self) -> Iterator[Part]:
-        """Yields all parts below it."""
+        """Yields this part's children, their children, and so on."""
         for part in self.parts:
             yield part
             yield from part.descendants()
 
     def joins(self, one: Part, other: Part) -> bool:
-        """Whether a step can go through both of these parts below it, because they are not alternatives."""
+        """Returns whether a single step can pass through both of two descendants, because they are not alternatives."""
         for part in self.parts:
             if {one, other} <= {part, *part.descendants()}:
                 return part.joins(one, other)
@@ -96,13 +103,15 @@ class Part:
 
 
 class _Place(NamedTuple):
-    r"""Where a node stands.
+    r"""What is in scope at a syntax node while the tree is built.
 
     Attributes:
-        context: TLC's, without the variables of quantifiers. It tells whether a parameter stands for primes.
-        instances: The beginning of the names here, such as `Left!`.
-        variables: For each variable of an `\E`, and each parameter that stands for one, that variable.
-        actions: For each parameter that stands for a formula with primes, its node and place.
+        context: TLC's context, without the variables of quantifiers. It shows whether a parameter stands for a formula
+            with primes.
+        instances: The prefix of the names here, such as `Left!`.
+        variables: Maps each variable of an `\E`, and each parameter that is bound to such a variable, to its
+            `Variable`.
+        actions: Maps each parameter that is bound to a formula with primes to that formula's node and `_Place`.
     """
 
     scope: Part | None
@@ -113,28 +122,28 @@ class _Place(NamedTuple):
 
 
 def outline(model: Model, relation: Formula) -> Part:
-    """Returns the tree of a relation."""
+    """Builds the tree of `Part` objects for a next-state relation, and returns its root."""
     return _Reader(model).part(relation.node, _Place(None, relation.context, "", {}, {}))
 
 
 def operator(node: Any) -> str:
-    """Returns the name of the operator that a node applies, with its instance; nothing if it applies none."""
+    """Returns the name of the operator that a syntax node applies, such as `Left!Send`, or "" for other nodes."""
     return str(node.getOperator().getName()) if is_a(node, "OpApplNode") else ""
 
 
 def plain(name: str) -> str:
-    """Returns the name of a definition without its instances."""
+    """Strips the instance prefixes from the name of a definition: `Left!Send` becomes `Send`."""
     return name.rpartition("!")[2]
 
 
 class _Reader:
-    """Turns TLC's nodes into parts."""
+    """Converts TLC's syntax nodes into a tree of `Part` objects."""
 
     def __init__(self, model: Model) -> None:
         self._model = model
 
     def part(self, node: Any, place: _Place) -> Part:
-        """Returns the tree of a node."""
+        """Converts a syntax node, with all nodes below it, into a `Part`."""
         if is_a(node, "LabelNode"):
             return self.part(node.getBody(), place)
         if operator(node) and node.getOperator() in place.actions:
@@ -221,7 +230,11 @@ class _Reader:
         part.parts = [self.part(definition.getBody(), _Place(part, context, instances, variables, actions))]
 
     def _note_hidden(self, part: Part, node: Any, context: Any, instances: str, seen: set[tuple[str, Any]]) -> None:
-        """Notes the names in a node of a whole part, and in the definitions that it uses."""
+        """Fills in `hidden_actions` and `hidden_choices` of a leaf of the tree, which we do not split any further.
+
+        This searches `node` recursively, including the definitions that it uses. `seen` has the definitions already
+        searched.
+        """
         is_passed = is_a(node, "OpArgNode")
         if node is None or not (is_passed or self._has_primes(node, context)):
             return
@@ -245,7 +258,11 @@ class _Reader:
             self._note_hidden(part, target.getBody(), context, name.removesuffix(plain(name)), seen)
 
     def _has_primes(self, node: Any, context: Any) -> bool:
-        """Whether it is about a step. The parser knows neither the arguments, nor what the configuration replaces."""
+        """Returns whether a formula refers to the next state.
+
+        The level that the parser has computed is not enough, because the parser knows neither the arguments of a call
+        nor the configuration's replacements.
+        """
         tool = self._model.tool
         return bool(node.getLevel() >= STEP_LEVEL or tool.getLevelBound(node, context, tool.getId()) >= STEP_LEVEL)
 

@@ -1,8 +1,8 @@
-"""The form in which a TLA+ value passes between the two processes.
+"""Defines *packed* values, the form in which TLA+ values pass between the evaluator's two processes.
 
-A value is an int, a str, or a pair of a tag and its content, such as `("set", frozenset({1, 2}))`. That is hashable,
-and two are equal exactly if they are equal in TLA+. Python's own values would not do: `True == 1`, and `{1: "a"}`
-differs from `("a",)`.
+A packed value is an int, a str, or a pair of a tag and its content, such as `("set", frozenset({1, 2}))`. Packed values
+are hashable, and two are equal exactly if they are equal in TLA+. Plain Python values would not do: `True == 1`, and
+`{1: "a"}` differs from `("a",)`.
 """
 
 from collections.abc import Iterable, Mapping, Set
@@ -17,15 +17,15 @@ Named = tuple[tuple[str, Packed], ...]
 
 NULL: Final = ("model", "Null")
 INTEGERS: Final = range(-(2**31), 2**31)
-"""Those that TLC has."""
+"""The range of TLC's integers."""
 NESTING_MAX: Final = 50
 """How deep a value may be nested. Each level takes several of Python's frames, in both processes."""
 MODEL_VALUE: Final = "Vsync_Value_"
-"""With the name of a model value after it, the constant that stands for that in a generated module."""
+"""The prefix of the constant that stands for a model value in a generated module. The model value's name follows it."""
 
 
 def boolean(truth: bool) -> Packed:
-    """Returns TRUE or FALSE."""
+    """Returns the packed form of TRUE or FALSE."""
     return "bool", truth
 
 
@@ -70,9 +70,11 @@ def sorted_pairs(pairs: Iterable[tuple[Packed, Packed]]) -> list[tuple[Packed, P
 
 
 def is_record(keys: Set[Packed], model_values: Set[str], fields: Set[str]) -> bool:
-    """Whether all keys of a function are strings in TLA+. Raises InputError if that cannot be known.
+    """Returns whether a dict with these keys stands for a TLA+ record, as opposed to another function.
 
-    A key with the name of a model value stands for that, unless all the keys are among the `fields` of records.
+    A record's keys are all strings. But a string with the name of one of the `model_values` normally stands for that
+    model value. The exception is that all keys are among `fields`, the field names that the modules use for records.
+    Raises InputError if the keys fit both readings.
     """
     if not all(isinstance(key, str) for key in keys):
         return False
@@ -87,7 +89,10 @@ def is_record(keys: Set[Packed], model_values: Set[str], fields: Set[str]) -> bo
 def in_tla(
     value: Packed, model_values: Set[str] = frozenset(), fields: Set[str] = frozenset(), prefix: str = MODEL_VALUE
 ) -> str:
-    """Returns the text of a value, for a module. A string among `model_values` stands for that model value."""
+    """Returns a packed value as a TLA+ expression, for use in a generated module.
+
+    A string in `model_values` stands for that model value, and is written as `prefix` followed by the name.
+    """
     if isinstance(value, int):
         return str(value) if value >= 0 else f"({value + 1} - 1)"  # the smallest has no literal
     if isinstance(value, str):

@@ -1,6 +1,6 @@
-"""The evaluator's process. It answers pickled calls on its standard input, until that ends.
+"""The evaluator's child process. It answers pickled calls from its standard input, until the input ends.
 
-Its arguments are its folder, the JVM's library, the class path, and the JVM's options.
+Its command-line arguments are its temporary folder, the JVM's library, the class path, and the JVM's options.
 """
 
 import contextlib
@@ -31,14 +31,21 @@ from vsync.modelcheck.tlc.embedded.start import start_jvm
 
 _WATCH_SECONDS: Final = 0.25
 _CACHED_BYTES_MAX: Final = 1_000_000
-"""After so many bytes of questions and answers, their values are forgotten. As objects, they take 15 times as much."""
+"""The number of bytes of requests and replies after which the caches of converted values are emptied.
+
+As objects, the values take 15 times as much memory.
+"""
 _ENDING: Final = ("SIGTERM", "SIGHUP", "SIGINT", "SIGQUIT", "SIGUSR1", "SIGALRM")
 _WARNING: Final = re.compile(r"^Warning: (.*?)\(Use the -nowarning option.*?$\n?", re.MULTILINE | re.DOTALL)
 _OF_PARSER: Final = re.compile(r"\AParsing file .*?^Starting\.\.\. .*?\n", re.MULTILINE | re.DOTALL)
 
 
 class Server:
-    """Answers calls of `load_stepper` or `load_logs`, and then of `keep_only` and the methods of what it has loaded."""
+    """Handles the parent's calls in the child process.
+
+    The first call is `load_stepper` or `load_logs`. Later calls go to `keep_only`, or to the loaded `Stepper` or
+    `Logs`.
+    """
 
     def __init__(self, scratch: Path, answers: BinaryIO) -> None:
         self._scratch, self._answers = scratch, answers
@@ -49,22 +56,28 @@ class Server:
         self._cached_bytes = 0
 
     def load_stepper(self, source: ModelSource, relation: str, unrecorded: tuple[str, ...]) -> None:
-        """Loads a model for a `Stepper`."""
+        """Loads a model, and creates the `Stepper` that handles the following calls."""
         self._loaded = Stepper(Model(source, self._scratch, self._output), relation, unrecorded)
 
     def load_logs(self, source: ModelSource, relation: str) -> None:
-        """Loads a trace module for `Logs`, in place of the one before."""
+        """Loads a trace module, and creates the `Logs` that handles the following calls.
+
+        It replaces any earlier module.
+        """
         model = Model(source, self._scratch, self._output, definitions_for(source))
         self._loaded = Logs(model, relation, on_step=self._evaluation_begins)
 
     def keep_only(self, states: Iterable[State]) -> None:
-        """Has the `Stepper` forget all other states, and frees their memory. Java would first fill its heap."""
+        """Makes the `Stepper` forget all states except these, and runs Java's garbage collector.
+
+        Without an explicit collection, Java would free the memory only when its heap is full.
+        """
         assert isinstance(self._loaded, Stepper), "only that keeps states"
         self._loaded.keep_only(states)
         JClass("java.lang.System").gc()
 
     def run(self) -> None:
-        """Answers the calls."""
+        """Reads calls from standard input and answers them. Ends the process when the input ends."""
         try:
             self._output = Output()
             runtime = JClass("java.lang.Runtime").getRuntime()
@@ -82,7 +95,7 @@ class Server:
             os._exit(1)  # the caller reads the output, and then removes the folder
 
     def watch(self) -> NoReturn:
-        """Ends the process if an evaluation takes too long, or if nobody is left to read its result."""
+        """Acts as a watchdog: ends this process if an evaluation takes too long, or if the parent process has died."""
         caller = os.getppid()
         while os.getppid() == caller:
             time.sleep(_WATCH_SECONDS)
@@ -95,7 +108,7 @@ class Server:
         self.leave()
 
     def leave(self) -> NoReturn:
-        """Removes the folder, and ends the process."""
+        """Removes the temporary folder, and ends this process."""
         shutil.rmtree(self._scratch, ignore_errors=True)
         os._exit(0)  # TLC leaves threads that the JVM would wait for
 
@@ -128,7 +141,7 @@ class Server:
         return self._loaded.model.alphabet.restored(text) if self._loaded else text
 
     def _answer(self, *parts: Any) -> int:
-        """Sends the parts that `Evaluator.ask` expects, and returns their size in bytes."""
+        """Sends a reply to the parent, in the form that `Evaluator.ask` expects, and returns its size in bytes."""
         with self._answering:
             self._evaluation = None
             size = self._answers.write(pickle.dumps(parts))
@@ -137,7 +150,10 @@ class Server:
 
 
 def main(scratch: str, library: str, classes: str, *options: str) -> NoReturn:
-    """Starts the JVM, and serves in a thread of TLC's kind, since only those have the registers of `TLCSet`."""
+    """Starts the JVM, and serves the parent's calls until the process ends.
+
+    The calls are served in one of TLC's own `IdThread` threads, because only those have the registers of `TLCSet`.
+    """
     server = Server(Path(scratch), os.fdopen(os.dup(1), "wb"))
     os.dup2(2, 1)  # the JVM writes its own messages there
     for name in signal.Signals.__members__.keys() & _ENDING:

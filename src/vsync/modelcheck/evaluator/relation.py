@@ -1,12 +1,12 @@
-r"""Checks whether a step from one state to another is one of the next-state relation.
+r"""Checks whether the next-state relation allows a step from one state to another.
 
-Evaluating the whole relation would try action after action, and end at the first that TLC cannot evaluate, though a
-later one may fit. So it is split into its alternatives. Steps of one kind mostly fit the same few alternatives, so
-those are tried first, and then the others, the quickest first. The order changes no result.
+If TLC evaluated the whole relation, it would fail at the first action that it cannot evaluate, although a later action
+may allow the step. So we split the relation into its alternatives. Steps of one kind mostly match the same few
+alternatives, so we try those first, and then the others, the quickest first. The order changes no result.
 
-An alternative such as `\E m \in msgs : Receive(m)` has the same problem within: TLC tries one message after another,
-and most are old. With `\E i \in 1..N : Buy(i)`, each try may even build a function of N values. So the values that the
-log's line names are tried first, and then the newest elements that no step has used yet.
+The order matters within an alternative too. In `\E m \in msgs : Receive(m)`, TLC tries one message after another, and
+most are old. With `\E i \in 1..N : Buy(i)`, each try may even build a function of N values. So we first try the values
+that the log's line names, and then the newest elements that no step has used yet.
 """
 
 import time
@@ -23,7 +23,7 @@ from vsync.modelcheck.evaluator.model import Model, is_definition
 from vsync.modelcheck.tlc.embedded.expressions import OR, STEP_LEVEL, Expression, is_a
 
 ELEMENTS_MAX: Final = 64
-"""A quantifier with more choices stays in one piece."""
+r"""The most elements for which an `\E` over a constant set is split into one alternative per element."""
 KINDS_MAX: Final = 10_000
 UNUSED_MAX: Final = 1_000
 TRIED_MAX: Final = 64
@@ -31,19 +31,27 @@ TRIED_MAX: Final = 64
 
 
 class Relation:
-    """The relation that `definition` stands for: a formula, or the value of one such as `TRUE`."""
+    """A next-state relation, against which single steps can be checked.
+
+    `definition` is TLC's object for the relation. That is normally a formula, but TLC replaces a constant definition
+    such as `TRUE` by its value.
+    """
 
     def __init__(self, model: Model, definition: Any) -> None:
         self._model = model
         self.formula = model.applied(definition) if is_definition(definition) else None
         self.allows_all = self.formula is None and is_a(definition, "BoolValue") and bool(definition.val)
-        self._fitted: dict[Hashable, list[int]] = {}  # the alternatives for each kind of step, the latest first
-        self._seconds: dict[int, float] = {}  # how long each has taken when it last did not fit
+        # For each kind of step, the indexes of the alternatives that have matched it, the most recent first.
+        self._fitted: dict[Hashable, list[int]] = {}
+        self._seconds: dict[int, float] = {}  # how long each alternative took when it last failed to match
 
     def allows(self, before: Any, after: Any, kind: Hashable, named: Sequence[Any]) -> bool:
-        """Whether it is true of a step, whose line has `named` some values that may be witnesses.
+        r"""Returns whether the relation allows the step from the state `before` to the state `after`.
 
-        Raises CannotEvaluate if no alternative is, and one has no value.
+        `kind` and `named` only speed up the check. Steps with the same `kind` are expected to match the same actions.
+        `named` has the values in the log's line, which are tried first for the variable of an `\E`.
+
+        Raises CannotEvaluate if no alternative of the relation allows the step, and TLC fails to evaluate one of them.
         """
         if len(self._fitted) > KINDS_MAX:
             self._fitted.clear()
@@ -62,7 +70,7 @@ class Relation:
         return bool(self._model.call("isValid", self._alternatives[failing].action, before, after))
 
     def _candidates(self, fitted: list[int]) -> Iterator[int]:
-        """Yields the indexes of all alternatives, in the order in which to try them."""
+        """Yields the indexes of all alternatives: first those in `fitted`, and then the others, the quickest first."""
         yield from fitted
         others = set(range(len(self._alternatives))).difference(fitted)
         yield from sorted(others, key=lambda index: self._seconds.get(index, 0))
@@ -76,26 +84,32 @@ class Relation:
 
 
 class _Alternative:
-    """One of the formulas whose disjunction is the relation. `action` is TLC's object for it."""
+    """One disjunct of the next-state relation. `action` is TLC's object for the disjunct."""
 
     def __init__(self, formula: Expression) -> None:
         self._tool = formula.run.tool
         self.action = JClass("tlc2.tool.Action")(formula.node, formula.context)
 
     def allows(self, before: Any, after: Any, named: Sequence[Any]) -> bool:
-        """Whether it is true of a step. Raises JException if it has no value."""
+        """Returns whether this disjunct is true of a step between two states.
+
+        Raises JException if TLC cannot evaluate it.
+        """
         return bool(self._tool.isValid(self.action, before, after))
 
 
 class _Choice(_Alternative):
-    r"""An alternative `\E x \in S : A`, whose set is large or depends on the state."""
+    r"""A disjunct `\E x \in S : A` whose set is large or depends on the state.
+
+    It tries the likely elements of S first.
+    """
 
     def __init__(self, formula: Expression) -> None:
         super().__init__(formula)
         self._context, self._set, self._body = formula.context, formula.sets[0].node, formula.operands[0].node
         self._symbol = formula.node.getBdedQuantSymbolLists()[0][0]
         self._elements = JClass("tlc2.value.impl.SetEnumValue").EmptySet  # S, when it was last evaluated
-        self._unused: list[Any] = []  # elements that have come into S and have not fitted since, the newest first
+        self._unused: list[Any] = []  # new elements of S that have matched no step yet, the newest first
 
     def allows(self, before: Any, after: Any, named: Sequence[Any]) -> bool:
         elements = self._tool.eval(self._set, self._context, before, after, 0)
@@ -116,20 +130,29 @@ class _Choice(_Alternative):
                 return True
         try:
             return super().allows(before, after, named)
-        except JException:  # an element without a value must not hide one that fits, or their age would matter
+        # An element for which TLC fails must not hide an element that matches. Otherwise the result would depend on the
+        # order in which they are tried.
+        except JException:
             if any(self._fits(each, elements, before, after) for each in elements_of(elements)):
                 return True
             raise
 
     def _named_fits(self, named: Sequence[Any], elements: Any, before: Any, after: Any) -> bool:
-        """Whether a named value fits. One of another type than the elements is skipped, since TLC is slow to refuse."""
+        """Returns whether one of the values that the log's line names is in the quantifier's set, and makes its body
+        true.
+
+        Values of another type than the set's elements are skipped, because TLC is slow to reject them.
+        """
         with suppress(JException):
             kind = type(next(elements_of(elements), None))
             return any(self._fits(each, elements, before, after) for each in named if type(each) is kind)
         return False
 
     def _fits(self, element: Any, elements: Any, before: Any, after: Any) -> bool:
-        """Whether an element is in S, which has these `elements`, and makes A true."""
+        """Returns whether `element` is in the set `elements`, and makes the quantifier's body true of the step.
+
+        An error of TLC counts as false.
+        """
         try:
             if not elements.member(element):
                 return False
@@ -140,14 +163,17 @@ class _Choice(_Alternative):
 
 
 def _chooses_one(formula: Expression) -> bool:
-    r"""Whether it is an `\E` with one variable."""
+    r"""Returns whether a formula has the form `\E x \in S : A`, with exactly one variable."""
     if formula.operator != "$BoundedExists" or any(formula.node.isBdedQuantATuple()):
         return False
     return [len(symbols) for symbols in formula.node.getBdedQuantSymbolLists()] == [1]
 
 
 def _split(formula: Expression) -> Iterator[Expression]:
-    """Yields formulas whose disjunction is this one, which is in a state where no variable has a value."""
+    """Splits a formula into disjuncts, as far as that is possible without knowing the state.
+
+    `formula` must be bound to a state in which no variable has a value.
+    """
     try:
         parts = _parts(formula)
     except JException:  # it depends on the state

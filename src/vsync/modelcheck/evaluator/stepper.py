@@ -1,8 +1,8 @@
 """Takes the steps of a model by the names of their actions, for `vsync.tla`.
 
-The caller names an action and some of its arguments. What it leaves out may have any value that the action allows, so a
-step leads from a set of states to a set of states. The states stay here, and the caller has their fingerprints. No
-answer depends on the calls before it, so the caller may cache them all.
+The caller names an action and some of its arguments. An omitted argument may have any value that the action allows, so
+a step leads from a set of states to a set of states. The states stay in the child process, and the caller refers to
+them by number. No reply depends on earlier calls, so the caller may cache all replies.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -27,10 +27,12 @@ States = tuple[State, ...]
 
 
 class Stepper:
-    """Takes the actions of the definition `relation`, or without one, of the configuration's SPECIFICATION.
+    """Takes the steps of a specification on behalf of a test, by the names of their actions.
 
-    The `unrecorded` ones may happen before and after any step. All methods raise InputError for an unknown name, and
-    for what TLC cannot evaluate.
+    `relation` names the next-state relation. If it is empty, the relation comes from the configuration's SPECIFICATION.
+    The actions in `unrecorded` may happen before and after any step, without the test reporting them.
+
+    All methods raise InputError for an unknown name, and for a formula that TLC cannot evaluate.
     """
 
     def __init__(self, model: Model, relation: str, unrecorded: Sequence[str]) -> None:
@@ -48,35 +50,48 @@ class Stepper:
     # -- The outline
 
     def lineages(self) -> list[Lineage]:
-        """Returns what a test must take."""
+        """Returns the actions that a test must cover, each as a chain of definitions such as `("Next", "Receive",
+        "Vote")`.
+        """
         return self._branches.counting.required
 
     def actions_among(self, names: Iterable[str]) -> list[str]:
-        """Returns those of the names that are actions. One that is defined but cannot be reached is refused."""
+        """Returns the given names that are actions of the specification.
+
+        Raises InputError if such an action is defined, but cannot be taken through the next-state relation.
+        """
         found = [name for name in names if self._branches.knows(name)]
         for name in found:
             self._branches_to(name, ())
         return found
 
     def places_of(self, action: str) -> set[Lineage]:
-        """Returns for each use of an action the definitions around it, and then the name under which it counts."""
+        """Returns the chain of definitions that leads to each use of an action, such as `("Next", "Receive",
+        "Vote")`.
+        """
         return self._branches.places_of(action)
 
     # -- Steps
 
     def initial_values(self, names: Sequence[str]) -> list[Named]:
-        """Returns the values that these variables can have together at first."""
+        """Returns each combination of values that the named variables have in some initial state."""
         states, packed = self.model.initial_states.values(), self.model.values.packed
         return _sorted({tuple((name, packed(self._reader(name)(each))) for name in names) for each in states})
 
     def start(self, chosen: Named) -> tuple[States, State | None]:
-        """Returns the initial states in which some variables have these values, and one that breaks an invariant."""
+        """Returns the states in which a run can begin, and one of them that violates an invariant (None if none does).
+
+        These are the initial states whose variables have the values in `chosen`, and all states that unrecorded actions
+        can reach from there.
+        """
         fitting = (each for each in self.model.initial_states.values() if not self._differences(each, chosen))
         states = self._with_unrecorded([self._kept(each) for each in fitting])
         return tuple(sorted(states)), self._first_broken(states)
 
     def step(self, states: States, action: str, arguments: Named) -> Step:
-        """Returns the steps of an action from these states."""
+        """Takes an action with the given arguments from each of the possible states, and returns all that can
+        result.
+        """
         _refuse_crowd(states)
         given = dict(arguments)
         branches = self._branches.of(action, frozenset(given), True)
@@ -91,13 +106,17 @@ class Stepper:
         return Step(tuple(sorted(reached)), tuple(edges), tuple(unrecorded), self._first_broken(reached))
 
     def matching(self, states: States, variables: Named) -> States:
-        """Returns those of the states in which variables or definitions have these values."""
+        """Returns the given states in which the named variables or definitions have the given values."""
         matching = tuple(each for each in states if not self._differences(self._states[each], variables))
         _refuse_crowd(matching)
         return matching
 
     def offers(self, states: States, action: str, names: tuple[str, ...]) -> tuple[Named, ...]:
-        """Returns the values of these arguments with which an action is enabled in all of the states, sorted."""
+        """Returns the combinations of argument values with which an action is enabled in every one of the states,
+        sorted.
+
+        `names` says which of the action's arguments to include.
+        """
         common = self._enabled(states[0], action, names)
         for each in states[1:]:
             common = common and common & self._enabled(each, action, names)
@@ -116,7 +135,7 @@ class Stepper:
         )
 
     def keep_only(self, states: Iterable[State]) -> None:
-        """Forgets all other states."""
+        """Forgets all stored states except the given ones, to free memory."""
         self._states = {each: self._states[each] for each in states if each in self._states}
         self._unrecorded_steps.clear()
         self._kept_ways.forget()
@@ -125,7 +144,7 @@ class Stepper:
     # -- Explanations, as lines
 
     def why_disabled(self, states: States, action: str, arguments: Named) -> list[str]:
-        """Says why `step` has returned no step."""
+        """Returns lines that explain why an action with these arguments is enabled in none of the states."""
         explanation = Explanation(self.model, [value for _, value in arguments])
         given = dict(arguments)
         for state in explanation.some_of(self._with_unrecorded(states)):
@@ -133,12 +152,16 @@ class Stepper:
         return explanation.false_conditions()
 
     def why_different(self, states: States, variables: Named, has_stepped: bool) -> list[str]:
-        """Says why `matching` has returned no state."""
+        """Returns lines that explain why none of the states has the values in `variables`, by showing the closest
+        state.
+
+        `has_stepped` says whether the text should add "after the step".
+        """
         differences = [self._differences(self._states[each], variables) for each in states]
         return Explanation(self.model).nearest_state(differences, "the code", " after the step" * has_stepped)
 
     def why_broken(self, state: State) -> tuple[str, list[str]]:
-        """Returns the invariant that is false in a state, and says why."""
+        """Returns the name of the invariant that is false in a state, and lines that explain why."""
         explanation, invariant = Explanation(self.model), self._invariants[self._broken[state]]
         explanation.follow([Formula(invariant.pred, invariant.con)], self._states[state])
         return self._broken[state], explanation.false_conditions()
@@ -146,7 +169,10 @@ class Stepper:
     # -- Helpers
 
     def _branches_to(self, action: str, names: Iterable[str]) -> list[Branch]:
-        """Returns the branches for steps that are not counted, which need fewer parts opened."""
+        """Returns a `Branch` for each use of an action, for steps that are not counted for coverage.
+
+        Such branches leave more of the formula to TLC. `names` are the arguments that the caller gives or asks for.
+        """
         return self._branches.of(action, frozenset(names), False)
 
     def _ways(
@@ -180,7 +206,12 @@ class Stepper:
         return reached
 
     def _kept(self, state: Any, before: State = 0) -> State:
-        """Returns the number of a state. A new one is stored, and its invariants are checked where TLC would."""
+        """Stores one of TLC's states, and returns the number that identifies it.
+
+        `before` is the previous state's number.
+
+        If the state is new, this also checks its invariants, unless the run has already left the constraints.
+        """
         known_as = self._constraints.number(state, self._states.get(before), before)
         if known_as not in self._states:
             for name, invariant in self._invariants.items() if is_checked(known_as) else ():

@@ -1,11 +1,11 @@
-r"""Follows a branch in a state.
+r"""Evaluates a branch of the next-state relation in a state, to find the steps that an action can take.
 
-Each combination of alternatives and of values for the `\E` on the branch is a *way*. A way that passes its guards ends
-with a list of conjuncts, from which TLC computes the next states. Like TLC, it goes from left to right, and evaluates
-nothing that an earlier conjunct protects.
+A *way* is one evaluation path through the branch: a choice among its disjuncts, and of a value for each `\E`. A way
+that passes its guards ends with a list of conjuncts, from which TLC computes the next states. Like TLC, we go from left
+to right, and do not evaluate a conjunct after an earlier one is false.
 
-Each call of Java takes microseconds, and most calls would only bind names and build formulas. Those depend on the
-choices, but not on the state. So a way is extended only once for each choice, and kept for all later states.
+Each call into Java takes microseconds, and most calls would only bind names and build formulas. The results depend on
+the choices, but not on the state. So a way is extended only once for each choice, and is cached for all later states.
 """
 
 from __future__ import annotations
@@ -29,15 +29,15 @@ from vsync.modelcheck.evaluator.packed_values import Packed, sequence
 from vsync.modelcheck.tlc.embedded.expressions import is_a
 
 WAYS_MAX: Final = 20_000
-"""After so many, the kept ways are forgotten. Each takes about a kilobyte."""
+"""The number of cached ways at which the cache is emptied. Each way takes about a kilobyte."""
 LISTED_MAX: Final = 64
-"""How many sets are kept with their elements. Most quantifiers of a state go through the same few."""
+"""The most sets whose lists of elements are cached. Most quantifiers in a state range over the same few sets."""
 _SEED: Final = 0x5DEECE66D
-"""Any number but 0, with which a fingerprint would not show leading zeros."""
+"""The seed for the fingerprints of values. It must not be 0, or leading zeros would not affect a fingerprint."""
 
 
 class _Element(NamedTuple):
-    """An element of a set, after its fingerprint if it has one."""
+    """An element of a set. `known_as` is its fingerprint, or None if TLC cannot compute one."""
 
     known_as: int | None
     value: Any
@@ -45,20 +45,22 @@ class _Element(NamedTuple):
 
 @attrs.define(eq=False)
 class Way:
-    r"""A way through a branch, up to its end or to the next part that depends on the state.
+    """A partial evaluation path through a branch.
+
+    It stops at the branch's end, or at the next part that needs the state.
 
     Attributes:
-        waiting: The parts whose conjunction is still to be followed.
-        contexts: TLC's, by the part that has made each.
+        waiting: The conjuncts that remain to be evaluated.
+        contexts: TLC's contexts, by the part that has created each.
         named: The values of the named arguments.
-        conjuncts: What is left for TLC.
-        lineages: What its steps count as.
-        entered: The calls that it has opened.
-        passed: How many conditions and choices it has passed.
-        has_arguments: Whether it is past the arguments that the action is given.
-        failure: Why one of those has no value. That matters only if the way has a step.
-        action: TLC's object for the conjuncts, or without any, for the guard that comes next.
-        further: Its continuations so far, by what was decided in the first waiting part.
+        conjuncts: The formulas collected so far, from which TLC will compute the next states.
+        lineages: The action names under which the path's steps are counted.
+        entered: The calls of definitions that the path has entered.
+        passed: How many conditions and choices the path has passed.
+        has_arguments: Whether the expressions that are passed to the action have been evaluated.
+        failure: The error from evaluating one of those expressions. It matters only if the path leads to a step.
+        action: TLC's object for `conjuncts`. If there are none, it is TLC's object for the next guard.
+        further: The cached continuations of the path, by the choice that was made in the first waiting part.
     """
 
     branch: Branch
@@ -76,12 +78,14 @@ class Way:
 
     @property
     def needs_arguments(self) -> bool:
-        """Whether the next thing to do is to compute the arguments that the action is given."""
+        """Whether the path has reached the action's call, and has yet to evaluate the expressions that the call
+        passes.
+        """
         return self.waiting[0] is self.branch.action and bool(self.branch.computed) and not self.has_arguments
 
 
 class Ways:
-    """Makes the ways of one relation, and keeps them."""
+    """Creates and caches the evaluation paths (`Way` objects) of one next-state relation."""
 
     def __init__(self, model: Model, branches: Branches) -> None:
         self.model, self._branches = model, branches
@@ -90,13 +94,13 @@ class Ways:
         self._count = 0
 
     def forget(self) -> None:
-        """Frees the ways, and the values that they hold."""
+        """Empties the caches, which frees the evaluation paths and the values that they refer to."""
         self._first.clear()
         self._listed.clear()
         self._count = 0
 
     def first(self, branch: Branch) -> Way:
-        """Returns the way with which a branch begins."""
+        """Returns the initial evaluation path of a branch, before any choice has been made or any guard evaluated."""
         if self._count > WAYS_MAX:
             self.forget()
         if branch not in self._first:
@@ -104,7 +108,12 @@ class Ways:
         return self._first[branch]
 
     def extend(self, way: Way, decision: tuple[Hashable, ...], parts: Sequence[Part], **changes: Any) -> Way:
-        """Returns a way with `parts` in place of the first waiting one. It is kept, unless a decision is None."""
+        """Returns the continuation of an evaluation path, in which `parts` replace the first part that remains to be
+        evaluated.
+
+        `changes` sets further attributes of the new path. The result is cached in `way.further` under the key
+        `decision`, which identifies the choice that was made. It is not cached if that key contains None.
+        """
         further = self._advanced(attrs.evolve(way, waiting=(*parts, *way.waiting[1:]), **changes))
         if None not in decision:
             way.further[decision] = further
@@ -112,7 +121,10 @@ class Ways:
         return further
 
     def listed(self, elements: Any) -> list[_Element]:
-        """Returns the elements of a set. Raises JException if TLC cannot enumerate it."""
+        """Returns the elements of a TLC set with their fingerprints, from a cache if possible.
+
+        Raises JException if TLC cannot enumerate the set.
+        """
         # The fingerprint of a set that TLC has only as a formula, such as SUBSET S, would make it store all elements.
         known_as = _fingerprint(elements) if is_a(elements, "SetEnumValue", "IntervalValue") else None
         if known_as in self._listed:
@@ -125,7 +137,10 @@ class Ways:
         return listed
 
     def _advanced(self, way: Way) -> Way:
-        """Moves a new way past the parts that need no state, and returns it."""
+        """Advances a new evaluation path, in place, up to the next choice or guard that needs the state.
+
+        Returns the path.
+        """
         branch = way.branch
         while way.waiting:
             part = way.waiting[0]
@@ -136,7 +151,7 @@ class Ways:
                 break
             if part in branch.opened:
                 self._enter(way, part, formula)
-            elif part.has_primes or way.conjuncts:  # a guard may need those conjuncts as its own guard
+            elif part.has_primes or way.conjuncts:  # a guard may be defined only if the earlier conjuncts hold
                 if part.kind in ("unchanged", "changed"):
                     formula = self.model.subscript(formula, changes=part.kind == "changed")
                 way.conjuncts = (*way.conjuncts, formula)
@@ -160,7 +175,11 @@ class Ways:
 
 
 class Walk:
-    """Finds the ways in a state, with some arguments `given`. It tells an `explanation` where each way ends."""
+    """Finds the evaluation paths by which an action can be taken in one state.
+
+    `given` has the values that the caller has fixed for some of the action's arguments. If there is an `explanation`,
+    it is notified of the condition at which each path ends.
+    """
 
     def __init__(
         self, ways: Ways, state: Any, given: Mapping[str, Packed], explanation: Explanation | None = None
@@ -170,7 +189,7 @@ class Walk:
         self._found: list[Way] = []
 
     def through(self, branches: Sequence[Branch]) -> list[Way]:
-        """Returns the ways through some branches that pass all guards."""
+        """Returns the evaluation paths through the given branches whose guards are all true in this state."""
         for branch in branches:
             self._follow(self._ways.first(branch))
         return self._found
@@ -182,7 +201,8 @@ class Walk:
             self._through_arguments(way)
         elif way.waiting[0] not in way.branch.opened:
             self._through_guard(way)
-        elif way.conjuncts and not self._model.is_enabled(way.action, self._state):  # they may protect what follows
+        # What follows may be defined only if they hold.
+        elif way.conjuncts and not self._model.is_enabled(way.action, self._state):
             self._ends(way, way.conjuncts)
         elif way.waiting[0].kind == "choose":
             for each in self._choices(way):
@@ -224,7 +244,10 @@ class Walk:
                 self._explanation.follow([condition], self._state, way.entered, passed)
 
     def _through_arguments(self, way: Way) -> None:
-        """Computes the arguments that the action is given, and goes on unless the caller has given others."""
+        """Evaluates the expressions that are passed to the action, and continues along the evaluation path.
+
+        The path ends here if the caller has fixed a different value for one of these arguments.
+        """
         part, computed, failure = way.waiting[0], {}, None
         for name, node in way.branch.computed.items():
             formula = Formula(node, way.contexts[part.scope])
@@ -248,7 +271,7 @@ class Walk:
     # -- Quantifiers
 
     def _choices(self, way: Way) -> list[Way]:
-        r"""Returns the continuations of a way for the elements that its `\E` can choose."""
+        r"""Returns a continuation of an evaluation path for each choice of values that its next `\E` can make."""
         part = way.waiting[0]
         context = way.contexts[part.scope]
         candidates = []
@@ -275,10 +298,15 @@ class Walk:
         return self._ways.extend(way, decision, part.parts, contexts=contexts, named=named, passed=passed)
 
     def _candidates(self, binder: Binder, names: Sequence[str], elements: Any) -> list[_Element]:
-        """Returns the elements to try. A given one need only be in the set, which may then be infinite."""
+        """Returns the elements of a quantifier's set that agree with the arguments that the caller has fixed.
+
+        `names` has the caller's name for each variable of the binder. If the caller has fixed them all, we only test
+        for membership, so the set may be infinite. Raises InputError if the set would have to be enumerated, but cannot
+        be.
+        """
         element = self._given_element(binder, names)
         if element is not None:
-            with suppress(JException):  # it has met an element of another kind, but a later one may be equal
+            with suppress(JException):  # TLC has met an incomparable element, but a later one may be equal
                 return [_Element(_fingerprint(element), element)] if elements.member(element) else []
         try:
             candidates = self._ways.listed(elements)
@@ -299,7 +327,10 @@ class Walk:
         return candidates
 
     def _given_element(self, binder: Binder, names: Sequence[str]) -> Any:
-        """Returns the element that the caller has given; None unless all the variables are given."""
+        """Returns the value, or tuple of values, that the caller has fixed for a quantifier's variables.
+
+        `names` has the caller's name for each variable. Returns None unless the caller has fixed all of them.
+        """
         if not all(name in self._given for name in names):
             return None
         given = [self._given[name] for name in names]
@@ -326,7 +357,7 @@ class Walk:
 
 
 def _fingerprint(value: Any) -> int | None:
-    """Returns what tells a value from all others; None if TLC has no fingerprint for it, as for Nat."""
+    """Returns TLC's 64-bit hash of a value, or None if TLC cannot compute one, as for Nat."""
     try:
         return int(value.fingerPrint(_SEED))
     except JException:
@@ -334,13 +365,16 @@ def _fingerprint(value: Any) -> int | None:
 
 
 def _with_lineage(lineages: tuple[Lineage, ...], lineage: Lineage) -> tuple[Lineage, ...]:
-    """Returns some lineages with another, which replaces the last if it continues that."""
+    """Appends `lineage` to `lineages`. If the last of `lineages` is a prefix of the new one, it is replaced instead."""
     continues = bool(lineages) and lineage[: len(lineages[-1])] == lineages[-1]
     return (*(lineages[:-1] if continues else lineages), lineage)
 
 
 def _components(binder: Binder, element: Any) -> Sequence[Any]:
-    """Returns the value of each variable for an element of the set."""
+    r"""Returns the values that an element of a quantifier's set gives to the quantifier's variables.
+
+    For `<<x, y>> \in S`, these are the element's components. For `x \in S`, there is only the element itself.
+    """
     if not binder.is_tuple:
         return (element,)
     items = element.toTuple()

@@ -1,4 +1,4 @@
-"""The words for a false condition, for two values that differ, and for an error of TLC."""
+"""Formats the text for a false condition, for two values that differ, and for an error of TLC."""
 
 import re
 from collections import Counter
@@ -16,9 +16,9 @@ from vsync.modelcheck.tlc.facts import Obstacle, Term
 
 VALUE_LENGTH_MAX: Final = 400
 WHOLE_LENGTH_MAX: Final = 120
-"""Of two values that are longer than this, only the differences are shown."""
+"""The longest text of a value that a comparison shows in full. For longer values, it shows only the differences."""
 SHOWN_MAX: Final = 3
-"""How many variables, differences of two values, or enclosing definitions are shown."""
+"""The most variables, differences of two values, or enclosing definitions that an explanation shows."""
 
 _LEAD_LENGTH: Final = 40
 _PLACE: Final = re.compile(r"[Ll]ine (\d+), col\w* \d+ to line \d+, col\w* \d+ (?:of module|in) (\w+)")
@@ -27,7 +27,11 @@ _SCALAR: Final = re.compile(rf"(\w+ \|-> )?({STRING}|-?\w+\b(?! \|->))")
 
 
 def false_condition(obstacle: Obstacle, mentioned: Sequence[str] = ()) -> Iterator[str]:
-    """Yields the lines for a false condition. Of a long set, they have the element most like the `mentioned` values."""
+    """Yields lines that show a false condition, where it is in the specification, and the values that it depends on.
+
+    `mentioned` has the values that the rejected step names. If the condition tests membership in a long set, we show
+    only the element that is most similar to those values.
+    """
     # The definitions of a Trace module mostly dispatch, so they are named only if the condition is their own.
     within = [name for name in obstacle.within[:-1] if not name.startswith("Trace")] + obstacle.within[-1:]
     where = f" in {' > '.join(within[-SHOWN_MAX:])}" if within else ""
@@ -43,7 +47,10 @@ def false_condition(obstacle: Obstacle, mentioned: Sequence[str] = ()) -> Iterat
 
 
 def other_terms(obstacle: Obstacle, mentioned: Sequence[str] = ()) -> Iterator[str]:
-    """Yields the values on which a condition depends, apart from its two sides."""
+    """Yields a line for each value that a false condition depends on, except the two sides of its comparison.
+
+    Of a long set, we show only the element that is most similar to the `mentioned` values, if any are given.
+    """
     terms = [term for term in obstacle.terms if term.value != f'"{obstacle.variable}"']
     for term in terms:
         others = [each.value for each in terms if each is not term and not each.value.startswith("{")]
@@ -52,7 +59,10 @@ def other_terms(obstacle: Obstacle, mentioned: Sequence[str] = ()) -> Iterator[s
 
 
 def compared(first: str, one: str, second: str, other: str) -> Iterator[str]:
-    """Yields two values, each with who has it; or where they differ, if they are long."""
+    """Yields lines that contrast two values in TLC's notation. For long values, the lines show only the differences.
+
+    `first` and `second` name the sources of the values `one` and `other`, as in "the specification has 3".
+    """
     try:
         found = list(islice(differences(_with_quotes(one), _with_quotes(other)), SHOWN_MAX))
     except InputError:
@@ -71,7 +81,11 @@ def compared(first: str, one: str, second: str, other: str) -> Iterator[str]:
 
 
 def reason_in(message: str, stack: str = "") -> str:
-    """Returns the reason in a message of TLC on one line, with the innermost place of `stack` in the user's modules."""
+    """Extracts the reason from an error message of TLC, and returns it on one line.
+
+    If the reason has no source position, we append the innermost position in the user's modules from TLC's call
+    `stack`.
+    """
     places = [found for found in _PLACE.finditer(stack) if found[2] not in GENERATED]
     reason = limit_of_tlc(message) or _PREAMBLE.sub("", message)
     reason = _PLACE.sub(lambda found: "" if found[2] in GENERATED else f"({found[2]}.tla, line {found[1]})", reason)
@@ -80,12 +94,15 @@ def reason_in(message: str, stack: str = "") -> str:
 
 
 def cut(text: str, length: int = VALUE_LENGTH_MAX) -> str:
-    """Returns the beginning of a long text. It does not end within a number, which would then look smaller."""
+    """Truncates a text that is longer than `length`, and appends "...".
+
+    The cut never falls inside a number, because the number would then look smaller.
+    """
     return text if len(text) <= length else f"{text[:length].rstrip(digits)}..."
 
 
 def _both(first: str, one: str, second: str, other: str) -> Iterator[str]:
-    """Yields two texts, each with who has it. If they begin alike for long, they are shown from where they differ."""
+    """Yields the lines "<first> has <one>" and "<second> has <other>". A long common prefix of the texts is elided."""
     alike = sum(takewhile(bool, map(eq, one, other)))
     start = alike - _LEAD_LENGTH if alike > WHOLE_LENGTH_MAX else 0
     for who, text in (first, one), (second, other):
@@ -93,7 +110,11 @@ def _both(first: str, one: str, second: str, other: str) -> Iterator[str]:
 
 
 def _with_quotes(text: str) -> Any:
-    """Reads a value whose strings keep their quotes, unlike model values. Keys are read like the fields of records."""
+    """Parses a value in TLC's notation so that its strings keep their quotes, which distinguishes them from model
+    values.
+
+    Strings that are keys of a function lose their quotes, like the field names of a record.
+    """
     return read_value(re.sub(rf"({STRING})( :>)?", lambda found: found[0] if found[2] else _quoted(found[1]), text))
 
 
@@ -109,7 +130,10 @@ def _values(terms: Iterable[Term]) -> Iterator[str]:
 
 
 def _nearest_element(term: Term, mentioned: Sequence[str]) -> str:
-    """Returns a line on the element of a long set that has the most in common with some values; else nothing."""
+    """Returns a line that shows the element of a long set that is most similar to the `mentioned` values.
+
+    Returns an empty string if the term's value is not a long set, or if no element has anything in common with them.
+    """
     if len(term.value) <= WHOLE_LENGTH_MAX or not term.value.startswith("{"):
         return ""
     elements, wanted = _elements(_tidy(term.value)), _scalars(" ".join(mentioned))
@@ -131,12 +155,15 @@ def _elements(text: str) -> list[str]:
 
 
 def _scalars(text: str) -> Counter[str]:
-    """Returns the strings, numbers and names in a value. One in a record counts again with the name of its field."""
+    """Counts the strings, numbers and names in the text of a value, as a basis for measuring similarity.
+
+    An item in a record is counted a second time together with its field name.
+    """
     return Counter(each for found in _SCALAR.finditer(text) for each in {found[0], found[2]})
 
 
 def _tidy(text: str) -> str:
-    """A value without the spaces that TLC puts inside the brackets of a long one."""
+    """Removes the spaces that TLC puts inside the brackets of a long value."""
     return re.sub("(" + STRING + r")|(<<|[\[{(]) | (>>|[\]})])", r"\1\2\3", text)
 
 
