@@ -1,15 +1,25 @@
-"""Tells a counterexample as a story: what happens, step by step, and why that violates the formula.
+"""Describes a counterexample in English: what happens, step by step, and why that violates the formula.
 
-Nothing here knows a single model. The words come from the comments of the specification
-(`vsync.modelcheck.tla.comments`) and from the narrator (`vsync.check.narration`), so an edited specification and a
-user's own model are told like a bundled one.
+Nothing here is specific to one model. The wording comes from the comments of the specification
+(`vsync.modelcheck.tla.comments`) and from the sentences for trace events (`vsync.check.narration`). So an edited
+specification and a user's own model are described as well as a bundled one.
 
-- `story` puts a story together, and has the one function that turns a counterexample into a trace. Begin here.
-- `sentences` tells a step: the packet that arrives, the action, the events of the processes, and the packets sent.
-- `conclusion` argues from the run. If the trace violates the guarantee, the argument is that of `vsync explain`.
-- `argument` has the argument for any other formula. It follows that down to the values that make it false.
+- `story` assembles the description, and converts a counterexample into a trace. Begin here.
+- `sentences` describes a step: the packet that arrives, the action, the events of the processes, and the packets sent.
+- `conclusion` explains the violation. If the trace checker finds it too, the explanation is that of `vsync explain`.
+- `argument` explains the violation of any other formula, down to the values that make the formula false.
 - `order_cycles` says who has delivered what, and when, if the order of the messages has a cycle.
-- `value_words` has the words for views, messages and packets.
+- `value_words` formats views, messages and packets.
 
-`picture` turns a counterexample and its story into a page of the viewer.
+`picture` turns a counterexample and its description into an HTML page that plays the run.
+
+Terms:
+
+- A *story* is the whole description of a counterexample. It ends with a *conclusion*.
+- In a conclusion, the *finding* names the violated formula, and the *rule* says what that formula means. The *argument*
+  is a list of sentences that show why the run violates it, and the *legend* explains the argument's notation.
+- A *fact* is one finding of TLC's evaluator about a subformula of the violated formula, such as its value in a state. A
+  *term* is an expression in a fact, together with its value.
+- A *service event* is an event that an application sees, such as a multicast, a delivery or an installed view.
+- A *mechanism* is what the page draws besides those events: packets, notes and the progress of flushes.
 """

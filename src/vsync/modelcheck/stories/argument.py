@@ -1,8 +1,10 @@
-"""Argues from the facts that `vsync.modelcheck.tlc.embedded.counterexample_process` has found about a violated formula.
+"""Explains in English why a counterexample violates a formula.
 
-They say for which elements it fails, which of its conditions hold, and which values make it false. If it is a
-refinement, they first say what the step amounts to in the refined specification. Then either that action does not allow
-the step, or it does, and the step breaks one of that specification's guarantees.
+The input is a list of *facts* from `vsync.modelcheck.tlc.embedded.counterexample_process`. The facts say for which
+elements the formula fails, which of its conditions hold, and which values make it false.
+
+If the formula is a refinement, the facts first say which action of the abstract specification the step corresponds to.
+Then either that action does not allow the step, or the step breaks a guarantee of the abstract specification.
 """
 
 import re
@@ -37,28 +39,31 @@ from vsync.modelcheck.tla.values import differences, read_value
 from vsync.modelcheck.tlc.facts import Call, Fact, Term
 
 VALUE_LENGTH_MAX: Final = 200
-"""A longer value, such as all histories, is left out of an argument."""
+"""The longest text of a value that an explanation includes. A longer value, such as all histories, is left out."""
 CALL_LENGTH_MAX: Final = 60
-"""A longer call of a definition is quoted with the names of its parameters."""
+"""The longest call of a definition that is quoted in full.
+
+A longer call shows parameter names in place of arguments.
+"""
 FAILURES_MAX: Final = 6
-"""Further parts of a formula that fail as well are only counted."""
+"""The most failing parts of a formula that are described. Any further ones are only counted."""
 DIFFERENCES_MAX: Final = 3
-"""Further places at which two values differ are left out."""
+"""The most positions that are shown at which two values differ."""
 
 _SIMPLE: Final = re.compile(r'[\w"-]+')
 
 
 @attrs.define
 class FormulaArgument:
-    """Puts the facts about a violated formula into words.
+    """Turns the facts that TLC's evaluator has found about a violated formula into an explanation in English.
 
     Attributes:
-        modules: The modules of the model, beginning with its own.
-        words: The words for values.
+        modules: The modules of the model, beginning with the module that TLC has run.
+        words: Formats values.
         states: The number of states of the run.
-        loops_to: The state that follows the last one, if the run is infinite.
+        loops_to: The number of the state that follows the last state, if the run is infinite.
         is_wanted: Whether the formula only claims that some case never occurs, so that its violation is no fault.
-        deliveries: Those of the run, which explain a cycle in the order of its messages.
+        deliveries: The run's multicasts and deliveries, which explain a cycle in the order of its messages.
     """
 
     modules: Mapping[str, Module]
@@ -72,11 +77,11 @@ class FormulaArgument:
     _failures: int = attrs.field(default=0, init=False)
 
     def conclusion(self, violated: str, facts: Sequence[Fact]) -> Conclusion:
-        """Returns the conclusion for the formula of this name."""
+        """Returns the explanation of why the run violates the formula named `violated`, based on `facts`."""
         rule = rule_of(self.modules, violated) or self._text_of(violated)
         finding = f"{violated} is violated{', so the case is reached' if self.is_wanted else ''}"
         formulas = tuple(dict.fromkeys(self._formula(fact.call) for fact in facts if fact.call))
-        # What comes before the action is about the refinement mapping.
+        # Skip the facts before the action, which are about the refinement mapping.
         facts = facts[next((place for place, fact in enumerate(facts) if fact.role == "action"), 0) :]
         mapping: list[str] = []
         if facts and facts[0].role == "action" and (action := facts[0].call):
@@ -95,7 +100,11 @@ class FormulaArgument:
         )
 
     def _guarantee(self, facts: Sequence[Fact]) -> Definition | None:
-        """Returns the guarantee that an action breaks: the innermost of the stated formulas without parameters."""
+        """Returns the guarantee of the abstract specification that a step breaks, or None if we cannot identify one.
+
+        The facts lead through nested definitions that are false. The guarantee is the innermost of those that has a
+        comment, and that comes before the first definition with parameters.
+        """
         later = (fact for fact in facts if fact.role not in ("action", "change"))
         calls = (fact.call for fact in takewhile(lambda fact: fact.role == "definition" and not fact.truth, later))
         outer = takewhile(lambda each: not each.parameters, (self._definition(call) for call in calls if call))
@@ -104,7 +113,10 @@ class FormulaArgument:
         )
 
     def _remarks(self, formula: str, rule: str) -> list[str]:
-        """Returns what the comment on a formula adds to its rule. That on a refinement may explain the mapping."""
+        """Returns the sentences that follow the sentence `rule` in the comment on the named formula.
+
+        For a refinement, these sentences may explain the refinement mapping.
+        """
         definition = resolve(self.modules, next(iter(self.modules)), formula)
         sentences = sentences_on(definition, self.modules[definition.module]) if definition else []
         return sentences[sentences.index(rule) + 1 :] if rule in sentences else []
@@ -194,13 +206,18 @@ class FormulaArgument:
             yield f"In the step, {listed(done)}."
 
     def _effect(self, fact: Fact) -> Iterator[str]:
-        """Yields the wrong values of a variable, each beside the right one."""
+        """Yields sentences that compare the values that a step gives to a variable with those that the action
+        requires.
+        """
         for place, wrong, right in self._differences(fact.text, *fact.terms):
             claim = f"`{place}` should then be {right or 'undefined'}, but it is {wrong or 'undefined'}"
             yield self._failure(fact, claim, ())
 
     def _differences(self, name: str, one: Term, other: Term) -> Iterator[tuple[str, str | None, str | None]]:
-        """Yields the places at which two values differ, with the words for what each has there, if anything."""
+        """Yields the first few positions at which two values differ, such as `x.view`, with both values there as text.
+
+        `name` is the prefix of each position. A value is None where it lacks the position.
+        """
 
         def words(value: Any) -> str | None:
             return None if value is None else self.words.of(value)
@@ -216,7 +233,12 @@ class FormulaArgument:
     # -- the parts of a formula
 
     def _demand(self, fact: Fact, later: Sequence[Fact], rule: str) -> Iterator[str]:
-        """Yields that the formula fails within a definition, if that has a comment or its parameters come up later."""
+        """Yields a sentence such as "It requires `Agree(p)`", which introduces a definition within which the formula
+        fails.
+
+        The sentence is left out if it would not help the reader. It helps if the definition has a comment, or if the
+        `later` facts mention its parameters. A comment that only repeats `rule` is not quoted again.
+        """
         subject = "Otherwise it" if self._failures else "It"
         demand = f"{subject} requires {'the opposite of ' * fact.truth}`{fact.text}`"
         quoted = {name for each in later for name in _free_names(each.text)}
@@ -237,7 +259,11 @@ class FormulaArgument:
             yield f"{demand}{says}"
 
     def _cycle(self, fact: Fact) -> list[str]:
-        """Returns a cycle in a set of pairs, back to its start, if that makes a formula such as `Acyclic(R)` false."""
+        """Returns the cycle that makes a formula such as `Acyclic(R)` false, with the first element repeated at the
+        end.
+
+        Returns an empty list if the fact is not about such a formula.
+        """
         if fact.truth or not fact.call or not re.search(r"Acyclic|Cycle|Circle", fact.call.name):
             return []
         order: TopologicalSorter[str] = TopologicalSorter()
@@ -256,7 +282,8 @@ class FormulaArgument:
         elements = []
         for term in fact.terms:
             value = self._short(term.value)
-            # A name or a number stands in the text of the later facts. Any other value needs its variable.
+            # The later facts show a name or a number in place of its variable. Any other value has to be introduced
+            # with its variable.
             if value:
                 elements.append(value if _SIMPLE.fullmatch(term.value) else f"{term.text} = {value}")
                 self._said.add((term.text, value))
@@ -275,7 +302,8 @@ class FormulaArgument:
     def _failure(self, fact: Fact, claim: str, terms: Sequence[Term]) -> str:
         self._failures += 1
         if len(terms) == 2 and fact.text == f"{terms[0].text} = {terms[1].text}" and not fact.truth:
-            # Two large values are told by what differs, and two small ones in full, even if they were told before.
+            # For two large values, show only what differs. Show two small values in full, even if they were shown
+            # before.
             self._said -= {(term.text, self._short(term.value)) for term in terms}
             found = list(self._differences("", *terms))
             if (
@@ -291,7 +319,11 @@ class FormulaArgument:
         return self._sentence(fact, claim, terms, opening)
 
     def _sentence(self, fact: Fact, claim: str, terms: Sequence[Term], opening: str = "") -> str:
-        """Returns a claim about a formula, with the values that decide it, and the comment on it."""
+        """Completes a claim about a subformula into sentences, by adding the values in `terms` and the subformula's
+        comment.
+
+        `opening` is a prefix such as "However, ".
+        """
         values = "; ".join(words for term in terms if (words := self._term(term)))
         if self._claim(fact):
             return self._timed(fact, f"{claim} ({values})." if values else f"{claim}.", opening)
@@ -309,7 +341,10 @@ class FormulaArgument:
         return f"{sentence} That formula says: {statement}" if statement else sentence
 
     def _timed(self, fact: Fact, sentence: str, opening: str = "") -> str:
-        """Returns a sentence that begins with the step that it is about, unless the one before was about the same."""
+        """Prefixes a sentence with `opening`, and with the step that its fact is about, as in "after step 3, ".
+
+        The step is left out if the previous sentence was about the same step.
+        """
         if not fact.is_about_step:
             when = f"after step {fact.state}, "
         elif fact.state < self.states:
@@ -326,7 +361,10 @@ class FormulaArgument:
     # -- words for a formula
 
     def _claim(self, fact: Fact) -> str:
-        """Returns a fact in the words of the comment on its definition; empty if that does not suit a sentence."""
+        """States a fact in English, such as "p1 has delivered m1", by filling in the comment on the fact's definition.
+
+        A false fact begins with "it is not true that". Returns an empty string if there is no suitable comment.
+        """
         if fact.call is None or fact.role == "empty":
             return ""
         claim = self._filled(claim_of(self._definition(fact.call), self.modules[fact.call.module]), fact.call)
@@ -339,7 +377,11 @@ class FormulaArgument:
         return f"`{fact.text}` {'holds' if fact.truth else 'is false'}"
 
     def _reworded(self, fact: Fact) -> Fact:
-        """Returns a fact with the names of messages in place of their variables, and without long arguments."""
+        """Returns a copy of a fact that is easier to read.
+
+        A variable whose value is a message is replaced by the message's name, such as m1. In a long call, the arguments
+        are replaced by the names of the parameters.
+        """
         values = {term.text: self._short(term.value) for term in fact.terms}
         messages = {name: value for name, value in values.items() if value in self.words.names.known.values()}
         if fact.role in ("action", "change", "effect"):
@@ -365,7 +407,10 @@ class FormulaArgument:
         return f"`{term.text}` is {value}" + (f" since step {term.since}" if term.since else "")
 
     def _short(self, value: str) -> str:
-        """Returns the words for a value; empty if they are too many."""
+        """Formats a value that is given in TLC's notation.
+
+        Returns an empty string if the result would be too long to show.
+        """
         words = self.words.of_text(value)
         return words if len(words) <= VALUE_LENGTH_MAX else ""
 
@@ -379,8 +424,12 @@ class FormulaArgument:
         return filled(comment, self.words.for_comment(short))
 
     def _legend(self, facts: Sequence[Fact], argument: Sequence[str]) -> Iterator[str]:
-        """Yields the comments on the variables and operators that the argument quotes, and its messages' names."""
-        # A name means what it does in the module that has the formula, and else in the one nearest to the model.
+        """Yields the lines of a legend for the sentences in `argument`.
+
+        The legend has the comment on each variable and operator that the sentences quote, and says which short name,
+        such as m1, belongs to each quoted message identifier.
+        """
+        # Look up a name first in the module of the failing formula, and then in the module nearest to the model.
         modules = [*(fact.module for fact in reversed(facts) if fact.module in self.modules), *self.modules]
         meanings: dict[str, str] = {}
         for module in reversed(dict.fromkeys(modules)):

@@ -1,8 +1,8 @@
-"""The end of a counterexample's story: what the violated formula says, and why this run contradicts it.
+"""Builds the end of a counterexample's description: what the violated formula says, and why this run contradicts it.
 
-There are two arguments. If the formula fails within a guarantee that the trace checker knows, and the checker finds the
-same violation in the events of the run, the argument is that of `vsync explain`. Otherwise it is that of
-`vsync.modelcheck.stories.argument`.
+There are two sources for the explanation. The formula may fail within a guarantee that the trace checker knows. If the
+checker finds the same violation in the run's events, we use the explanation of `vsync explain`. Otherwise
+`vsync.modelcheck.stories.argument` explains the violation from the parts of the formula.
 """
 
 import re
@@ -28,7 +28,10 @@ _ORDERS: Final = {
     "UniformOrder": ("WeakTotalOrder", "StrongTotalOrder", "GBCASTOrder"),
     "GbcastOrder": ("GBCASTOrder",),
 }
-"""The checker's names for each guarantee of Service that is about order. A model need not promise any of them."""
+"""Maps each ordering guarantee of the module Service to the trace checker's guarantees that can correspond to it.
+
+A model need not promise any of these guarantees.
+"""
 
 _LINES: Final = re.compile(r"\blines? (\d+(?:(?:, | and )\d+)*)")
 
@@ -40,7 +43,7 @@ class Conclusion:
     Attributes:
         finding: Which formula is violated, in a sentence.
         rule: What the formula says, in a sentence.
-        argument: The sentences that argue from the run. There are none if TLC could not evaluate the formula's parts.
+        argument: The sentences that show why the run violates it. There are none if TLC could not evaluate the formula's parts.
         source: Whether the argument is about the events of the trace, or about the parts of the formula.
         legend: The meanings of the variables and the notation that the argument uses.
         formulas: The definitions within which the formula fails, in TLA+.
@@ -55,7 +58,7 @@ class Conclusion:
 
     @property
     def stated(self) -> str:
-        """The rule as it follows the finding, where it must not read like a fact about the run."""
+        """The rule with the prefix "It says:", so that a reader does not mistake the rule for a fact about the run."""
         return f"It says: {self.rule}" if self.rule else ""
 
 
@@ -68,14 +71,15 @@ DEADLOCK: Final = Conclusion(
 
 
 def without_formula(finding: str, *argument: str) -> Conclusion:
-    """Returns a conclusion that does not argue about the parts of a formula."""
+    """Returns a `Conclusion` that consists only of the given sentences, for a failure with no formula to analyse."""
     return Conclusion(finding=finding, rule="", argument=argument, source="formula")
 
 
 def from_trace(trace: Path, steps: Mapping[int, int], violated: str, facts: Sequence[Fact]) -> Conclusion | None:
-    """Returns the argument of `vsync explain`, if the trace violates the guarantee within which the formula fails.
+    """Explains a counterexample as `vsync explain` would, by running the trace checker on the counterexample's trace.
 
-    `steps` has the step of each line of the trace.
+    Returns None unless the checker finds a violation that corresponds to the formula named `violated`. `facts` says
+    within which definitions that formula fails. `steps` maps each line of the trace to the number of its step.
     """
     within = [fact.call for fact in facts if fact.call and fact.role in ("definition", "failure")]
     names = {violated, *(call.name for call in within)}
@@ -104,14 +108,21 @@ def from_trace(trace: Path, steps: Mapping[int, int], violated: str, facts: Sequ
 
 
 def _stands_for(guarantee: str, failing: Collection[str]) -> bool:
-    """Whether a guarantee of the checker can be the reason why a step fails within these definitions of Service."""
+    """Returns whether a violated guarantee of the trace checker can explain a failure in the module Service.
+
+    `failing` names the definitions within which the step fails. An ordering guarantee explains only a failure of the
+    corresponding order. Any other guarantee explains only a failure that is not about order.
+    """
     if orders := [_ORDERS[name] for name in failing if name in _ORDERS]:
         return any(guarantee in each for each in orders)
     return not any(guarantee in each for each in _ORDERS.values())
 
 
 def in_steps(sentence: str, steps: Mapping[int, int]) -> str:
-    """Returns a sentence that cites steps in place of the lines of the trace."""
+    """Rewrites references to trace lines in a sentence, such as "line 7", as references to steps, such as "step 3".
+
+    `steps` maps each line of the trace to the number of its step.
+    """
 
     def as_steps(lines: re.Match[str]) -> str:
         numbers = list(dict.fromkeys(str(steps[int(line)]) for line in re.findall(r"\d+", lines[1])))
@@ -121,7 +132,7 @@ def in_steps(sentence: str, steps: Mapping[int, int]) -> str:
 
 
 def without_opening_however(argument: Sequence[str]) -> tuple[str, ...]:
-    """Returns an argument whose first sentence objects to nothing, since nothing has been said yet."""
+    """Removes "However, " from the first of some sentences, where there is nothing yet to contrast with."""
     first = [each.removeprefix("However, ") for each in argument[:1]]
     # Only a word gets a capital letter, and no name such as p1.
     first = [re.sub(r"^(?:after|in|the)\b", lambda word: word[0].capitalize(), each) for each in first]

@@ -1,7 +1,7 @@
-"""Says why one message comes before another in a run, for each link of a cycle in the order.
+"""Explains each link of a cycle in the order of a run's messages: why one message comes before another.
 
-Either the first is a cause of the second, or a process has delivered it first. Several processes may have done that,
-but a guarantee may excuse one that the group has excluded. So a process that survives is named, if there is one.
+Either the first message is a cause of the second, or some process has delivered it first. Several processes may have
+done so. We name a process that survives, if there is one, because a guarantee may not bind an excluded process.
 
 Spec: `Causes`, `First` and `Survives` of Service.
 """
@@ -17,7 +17,11 @@ from vsync.modelcheck.tla.values import Function
 
 
 class Deliveries:
-    """Who has multicast and delivered which message, and in which step. `events` has those of each step, in order."""
+    """An index of who has multicast and delivered which message in a run, and in which step.
+
+    `events` has the events of each step, in order. `names` has the short names of messages, and `last` is the final
+    state.
+    """
 
     def __init__(self, events: Sequence[Sequence[Mapping[str, Any]]], names: Names, last: Mapping[str, Any]) -> None:
         self._multicast: dict[str, tuple[str, int]] = {}

@@ -1,4 +1,6 @@
-"""A counterexample for the viewer. Packets and notes come from what changes between its states.
+"""Turns a counterexample into an HTML page that plays the run.
+
+The packets and notes that the page draws are derived from the changes between the counterexample's states.
 
 Spec: Flush, Abcast, Gbcast and SiteViews (their variable `net`, and those that the notes name).
 """
@@ -28,7 +30,7 @@ from vsync.traces.record import record_of
 
 State = Mapping[str, Any]
 Events = Sequence[Sequence[Mapping[str, Any]]]
-"""The service events that each state adds."""
+"""The multicasts, deliveries and other service events that are new in each state of a run."""
 
 FIRST_LINE: Final = 2
 """The line of the first event in a trace."""
@@ -38,7 +40,11 @@ _LABELS: Final = {"interrogation": "Take-over", "response": "Promise", "settle":
 def page_of(
     run: Counterexample, story: Story, trace: Path, title: str, introduction: str = "", bounds: str = ""
 ) -> str:
-    """Returns a page with the steps of the story. `trace` has its events, and the `introduction` names its bug."""
+    """Returns the HTML of a page that plays a counterexample, with the sentences of its `story` as captions.
+
+    `trace` is a file with the run's events. `introduction` is a sentence such as one that names the planted bug, and
+    `bounds` states the model's bounds.
+    """
     try:
         mechanism = _with_held_back(mechanism_of(run.states, run.events), run)
     except (AttributeError, LookupError, TypeError, ValueError):
@@ -64,7 +70,9 @@ def page_of(
 
 
 def _with_held_back(mechanism: Mechanism, run: Counterexample) -> Mechanism:
-    """Returns a mechanism whose cards show the multicasts that a process has received but not delivered."""
+    """Adds to the data for drawing a run which multicasts each process has received, but not yet delivered, at each
+    step.
+    """
     multicast: set[str] = set()
     delivered: set[tuple[str, str]] = set()
     moves = []
@@ -83,7 +91,7 @@ def _with_held_back(mechanism: Mechanism, run: Counterexample) -> Mechanism:
 
 
 def _renamed(entry: Entry, names: Names) -> Entry:
-    """Returns a packet or a note with the names that messages have in the story."""
+    """Replaces message identifiers such as "p1-1" in a packet or a note by the short names of the story, such as m1."""
 
     def renamed(text: str) -> str:
         return re.sub(r"\w+-\d+", lambda found: names.of(found[0]), text)
@@ -94,7 +102,9 @@ def _renamed(entry: Entry, names: Names) -> Entry:
 
 
 def mechanism_of(states: Sequence[State], events: Events) -> Mechanism:
-    """Returns the packets, notes and flushes of a run, with a move for each state."""
+    """Derives from the states of a run the packets, notes and flushes to draw, with one move of the player for each
+    state.
+    """
     line = FIRST_LINE + len(events[0])
     mechanism = Mechanism(entries=[*range(FIRST_LINE, line)], moves=[Move(end=len(events[0]))])
     entries, in_flight = mechanism.entries, defaultdict[tuple[str, str, Any], list[Packet]](list)
@@ -127,7 +137,11 @@ def mechanism_of(states: Sequence[State], events: Events) -> Mechanism:
 
 
 def _flushes(state: State) -> Iterator[tuple[str, Inside]]:
-    """Yields each process with the view for which it flushes, and whose `Flush` and `Ready` it has."""
+    """Yields each process with the progress of its flush in a state.
+
+    The progress consists of the view for which the process flushes, and the processes from which it has received
+    `Flush` and `Ready`. Nothing is yielded if the model lacks the variables of the flush protocol.
+    """
     if not {"flushes", "readies", "known", "current"} <= state.keys():
         return
     for p, known in state["known"].items():
@@ -169,7 +183,7 @@ def _label(packet: Any) -> str:
 
 
 def _notes(before: State, after: State) -> Iterator[Note]:
-    """Yield the decisions that a step takes, each with what the process knows at that moment."""
+    """Yields a note to draw for each decision that a process takes in a step, such as "flushes for view 2"."""
 
     def gained(variable: str) -> list[tuple[Any, Any]]:
         return [(p, new) for p, own in after.get(variable, {}).items() for new in own - before[variable][p]]
@@ -196,7 +210,9 @@ def _notes(before: State, after: State) -> Iterator[Note]:
 
 
 def _reasons(event: Mapping[str, Any], before: State) -> Iterator[str]:
-    """Yield what a process knows when it installs a view, or delivers an ABCAST."""
+    """Yields phrases that say why a process could install a view, or deliver an ABCAST, given the state before the
+    event.
+    """
     p = event["process"]
     if event["event"] == "install" and "readies" in before:
         yield from _heard("Ready", before["readies"][p], p, event["view"]["id"])
@@ -214,7 +230,11 @@ def _heard(kind: str, marks: Iterable[tuple[Any, int]], p: str, view: int) -> tu
 
 
 def _multicasts(messages: Iterable[Mapping[str, Any]]) -> tuple[str, ...]:
-    """Returns the names of the multicasts among what Flush holds. A record of the protocol above it has no `id`."""
+    """Returns the sorted names, such as "p1-1", of the multicasts among some message records of the flush protocol.
+
+    The protocols that build on the flush also send records of their own through it. Those have no `id`, and are
+    skipped.
+    """
     return tuple(sorted(_name(m["id"]) for m in messages if "id" in m))
 
 

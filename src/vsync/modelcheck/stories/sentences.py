@@ -1,10 +1,10 @@
-"""Tells one step of a counterexample in sentences.
+"""Describes one step of a counterexample in sentences.
 
-A step has up to four parts, in this order: the packet that arrives, what the action's comment says, the events that
-processes see, and the packets that are sent. The comment is left out where the other parts say the same, as for
-the bundled `Deliver` and `ReceiveFlush`; but never that of a user's action.
-A step that has none of these parts is told by its action and the variables that it
-changes.
+A description has up to four parts, in this order: the packet that arrives, what the action's comment says, the events
+that processes see, and the packets that are sent. The comment on a bundled action is left out where the other parts say
+the same, as for `Deliver` and `ReceiveFlush`. The comment on a user's action is never left out.
+
+If a step has none of these parts, the story shows its action and the variables that it changes.
 
 Spec: any; packets are those in a variable of the shape that Network describes.
 """
@@ -31,12 +31,12 @@ from vsync.modelcheck.tlc.counterexample import Taken
 State = Mapping[str, Any]
 Event = Mapping[str, Any]
 InFlight = Counter[tuple[str, str, Function]]
-"""The packets of a state, each with its sender and its receiver."""
+"""The packets that are in flight in a state, each as `(sender, receiver, packet)`, with the number of its copies."""
 
 IN_FLIGHT_MAX: Final = 4
-"""More packets that are in flight at the end of a run are only counted."""
+"""The most packets that are listed as still in flight at the end of a run. If there are more, we only count them."""
 _PLACE_IN_SCRIPT: Final = {"played", "taken"}
-"""The variables with which a model follows a script."""
+"""The variables in which a model that follows a fixed script of steps stores its position in that script."""
 _RECEIVES: Final = "Receive"
 _FAULT: Final = "Fault"
 _NOUNS: Final = {"p": "Process ", "s": "Site "}
@@ -44,17 +44,21 @@ _NOUNS: Final = {"p": "Process ", "s": "Site "}
 
 @attrs.frozen
 class StepTeller:
-    """Tells the steps of one counterexample."""
+    """Describes the steps of one counterexample in English sentences."""
 
     modules: Mapping[str, Module]
     words: ValueWords
 
     def events(self, events: Sequence[Event]) -> list[str]:
-        """Returns the sentences for some service events."""
+        """Returns sentences that describe some multicasts, deliveries, installed views or other service events."""
         return [f"{each}." for each in merged(sentence_of(event, self.words.names) for event in events)]
 
     def beginning(self, state: State, used: Collection[Definition]) -> str:
-        """Returns the sentence on a `used` initial predicate that begins with "At first,"; empty if there is none."""
+        """Returns a sentence that describes the initial state, taken from the comment on the initial predicate.
+
+        We look for a sentence that begins with "At first," on a definition in `used` whose name ends with `Init`, and
+        fill in the values of `state`. Returns an empty string if there is no such sentence.
+        """
         for module in self.modules.values():
             for predicate in (
                 each for name, each in module.definitions.items() if name.endswith("Init") and each in used
@@ -65,7 +69,11 @@ class StepTeller:
         return ""
 
     def step(self, taken: Taken, before: State, after: State, events: Sequence[Event]) -> list[str]:
-        """Returns the sentences for a step; none if only its variables can tell it."""
+        """Returns the sentences that describe a step from the state `before` to the state `after`.
+
+        `taken` identifies the step's action, and `events` are the events that processes see in the step. The list is
+        empty if there is no packet, event or comment to describe.
+        """
         if {"script", "played"} <= before.keys() and all(
             before[name] == after[name] for name in before.keys() - _PLACE_IN_SCRIPT
         ):
@@ -98,7 +106,10 @@ class StepTeller:
         return [subject + each if re.match(rf"{re.escape(actor)}\b(?! and )", each) else each for each in sentences]
 
     def _subject(self, taken: Taken) -> str:
-        """Returns the noun for the one who acts, which follows from the name of the action's first parameter."""
+        """Returns "Process " or "Site " as the noun for whoever takes an action, or an empty string if that is unknown.
+
+        We infer the noun from the name of the action's first parameter, `p` or `s`.
+        """
         parameters = (self.modules[call.module].definitions[call.name].parameters for call in taken.calls)
         return next((_NOUNS[each[0]] for each in parameters if each and each[0] in _NOUNS), "")
 
@@ -112,7 +123,10 @@ class StepTeller:
         return f"Still in flight: {'; '.join(packets)}." if packets else ""
 
     def _comment(self, taken: Taken, before: State, after: State) -> list[str]:
-        """Returns the first sentence on the action, with its values filled in."""
+        """Returns the sentence from an action's comment that describes a step, with the step's values filled in.
+
+        The result is a list with that sentence, or an empty list if there is no suitable comment.
+        """
         for call in taken.calls:
             module = self.modules[call.module]
             action = module.definitions[call.name]
@@ -123,7 +137,11 @@ class StepTeller:
         return []
 
     def _asides(self, taken: Taken, before: State, after: State) -> Iterator[str]:
-        """Yields the sentences that begin with "Here," or "Now", on the definitions that have chosen the action."""
+        """Yields further sentences about a step, from the comments on the definitions that have chosen the step's
+        action.
+
+        Only the sentences that begin with "Here," or "Now" are used.
+        """
         for call in taken.chosen_by:
             module = self.modules[call.module]
             for sentence in sentences_on(module.definitions[call.name], module):
@@ -131,7 +149,11 @@ class StepTeller:
                     yield self._filled(sentence, call.names, before, after)
 
     def _filled(self, sentence: str, names: Mapping[str, str], before: State, after: State) -> str:
-        """Fills in the names, and the parts of variables, such as `log'[n].view`."""
+        """Substitutes values into a sentence from a comment: the arguments in `names`, and paths such as
+        `log'[n].view`.
+
+        A path with a prime is looked up in the state `after`, and any other path in `before`.
+        """
         words = self.words.for_comment(names)
         for path in set(re.findall(r"`([^` ]+)`", sentence)) - words.keys():
             with suppress(LookupError, TypeError, ValueError, InputError):
@@ -147,12 +169,18 @@ class StepTeller:
 
 
 def _begins_with(comment: Sequence[str], sentence: str) -> bool:
-    """Whether a comment says what a sentence does, as "p1 delivers m1 out of turn." says "p1 delivers m1."."""
+    """Returns whether one of the sentences in `comment` begins with `sentence`, which is then redundant.
+
+    For example, "p1 delivers m1 out of turn." begins with "p1 delivers m1."
+    """
     return any(re.match(rf"{re.escape(sentence.removesuffix('.'))}[ .,:;]", each) for each in comment)
 
 
 def _value_at(path: str, names: Mapping[str, str], state: State) -> Any:
-    """Returns a part of a name or variable. Raises LookupError or TypeError if there is no such part."""
+    """Evaluates a path such as `log[n].view`. Each name is an argument in `names`, or else a variable of `state`.
+
+    Raises LookupError or TypeError if the path does not exist.
+    """
     first, *keys = re.findall(r"[.[]?\w+", path)
     value = read_value(names[first]) if first in names else state[first]
     for key in keys:
@@ -162,7 +190,9 @@ def _value_at(path: str, names: Mapping[str, str], state: State) -> Any:
 
 
 def _with_pronouns(sentences: Sequence[str], actor: str) -> list[str]:
-    """Returns the sentences, with "It" for the actor where the sentence before is about the actor alone."""
+    """Replaces the name `actor` at the start of a sentence by "It", if the previous sentence has the same sole
+    subject.
+    """
     subject = re.compile(rf"{re.escape(actor)} (?!and )")
     result = list(sentences[:1])
     for previous, sentence in pairwise(sentences):
@@ -172,7 +202,10 @@ def _with_pronouns(sentences: Sequence[str], actor: str) -> list[str]:
 
 
 def _in_flight(state: State) -> InFlight:
-    """Returns the packets in all variables that have a sequence of packets for each sender and receiver."""
+    """Returns the packets that are in flight in a state, each with its sender and receiver.
+
+    We search all variables that have the shape of a network: a sequence of packets for each sender and receiver.
+    """
     return Counter(
         (named(sender), named(receiver), packet)
         for name, network in state.items()

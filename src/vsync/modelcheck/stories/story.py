@@ -1,4 +1,4 @@
-"""The story of a counterexample, and its trace.
+"""Builds the *story* of a counterexample, which describes it in English, and writes the counterexample as a trace.
 
 Messages are called m1, m2, ... in the order in which they are multicast, in the story and in the trace alike.
 """
@@ -28,9 +28,9 @@ from vsync.modelcheck.tlc.tlc_output import TlcResult, TlcVerdict
 from vsync.traces.writer import TraceWriter
 
 FIRST = "at first"
-"""Stands in place of an action for the first state."""
+"""The text that is shown in place of an action's name for the initial state."""
 FOREVER = "for ever"
-"""Stands in place of an action for the way in which an infinite run continues."""
+"""The text that is shown in place of an action's name for the last step, which says how an infinite run continues."""
 FORBIDDEN = "THE BUG: the correct module forbids this step."
 FORBIDDEN_BEFORE_EDIT = "THE EDIT: the unedited module forbids this step."
 _DOUBT = (
@@ -44,20 +44,20 @@ _NO_FAIRNESS = (
 _FAIRNESS = re.compile(r"\b[WS]F_|(?<!<)<>(?!>)|~>")
 _ONE_INITIAL_STATE = "Finished computing initial states: 1 distinct state"
 FIRST_VARIABLES_MAX = 80
-"""If a run begins without events, its first variables are told, unless they are nested or take more characters."""
+"""The most characters for the list of initial values that opens a story, if the initial state has no events."""
 
 
 @attrs.frozen(kw_only=True)
 class Step:
-    """One state of a counterexample.
+    """The description of one state of a counterexample, and of the step that led to it.
 
     Attributes:
-        state: Its number.
-        action: The action that led to it, with its arguments.
+        state: The number of the state, counted from 1.
+        action: The action that led to the state, with its arguments.
         changes: A phrase for each change of a variable.
-        told: The step in sentences.
+        told: The description of the step, in sentences.
         variables: The action and its changes in one line, with the names that messages have in the story.
-        forbidden: Whether only the planted bug, or the edit, allows the step.
+        forbidden: Whether the step is possible only because of the planted bug or the user's edit.
     """
 
     state: int
@@ -70,9 +70,12 @@ class Step:
 
 @attrs.frozen(kw_only=True)
 class Story:
-    """A counterexample in words. `in_flight` is a sentence on the packets that have not arrived at its end, if any.
+    """A counterexample, described in English: its steps, and a conclusion that explains the violation.
 
-    `cause` is a sentence on where a planted bug or an edit acts, if that is known.
+    Attributes:
+        in_flight: A sentence about the packets that have not arrived at the end of the run. It may be empty.
+        cause: A sentence that says in which step a planted bug or an edit first matters. It is empty if that is
+            unknown.
     """
 
     steps: tuple[Step, ...]
@@ -93,7 +96,11 @@ def _cause(evaluation: Evaluation) -> str:
 
 
 def _is_fixed(variable: str, specifying: Collection[Definition]) -> bool:
-    """Whether a specification plainly starts a variable with one value: in one equation, and without any choice."""
+    """Returns whether a variable obviously has the same value in all initial states.
+
+    That is so if the definitions of the specification, `specifying`, initialize it by a single equation without any
+    choice.
+    """
     states = [each for each in specifying if not re.search(r"'|\bUNCHANGED\b", each.body)]
     found = [(each, sign) for each in states for sign in re.findall(rf"(?<![.\w]){variable}\s*(=|\\in\b)", each.body)]
     if len(found) != 1:
@@ -103,7 +110,9 @@ def _is_fixed(variable: str, specifying: Collection[Definition]) -> bool:
 
 
 class Counterexample:
-    """The states of the counterexample in a result of TLC, and the service events of each."""
+    """The counterexample in a result of TLC, parsed into states, with the multicasts, deliveries and views in each
+    step.
+    """
 
     def __init__(self, tlc: TlcResult) -> None:
         self.tlc = tlc
@@ -118,7 +127,10 @@ class Counterexample:
         self.names = Names({} if has_such_names else {each: f"m{number}" for number, each in enumerate(messages, 1)})
 
     def write_trace(self, path: Path, *, source: str) -> dict[int, int]:
-        """Writes the service events as a trace, if there are any, and returns the step of each line."""
+        """Writes the run's multicasts, deliveries and other events as a trace, and maps each line's number to its step.
+
+        If the run has no such events, no file is written, and the result is empty.
+        """
         numbered = [(step, event) for step, events in enumerate(self.events, 1) for event in events]
         lines = with_lists_as_groups([event for _, event in numbered])
         numbered = [(step, line) for (step, _), of_event in zip(numbered, lines, strict=True) for line in of_event]
@@ -129,13 +141,20 @@ class Counterexample:
         return {line: step for line, (step, _) in enumerate(numbered, 2)}  # line 1 is the header
 
     def story(self, evaluation: Evaluation, *, is_wanted: bool = False) -> Story:
-        """Returns the story. With `is_wanted`, the violated formula only claims that some case never occurs."""
+        """Returns the description of this counterexample in English, including an explanation of the violation.
+
+        `evaluation` has what TLC's evaluator has found out about the run. Pass `is_wanted=True` if the violated formula
+        only claims that some case never occurs, so that the violation is the intended result.
+        """
         in_flight = StepTeller(evaluation.modules, ValueWords(self.names)).in_flight(self.states[-1])
         conclusion = self._conclusion(evaluation, is_wanted)
         return Story(steps=self.steps(evaluation), in_flight=in_flight, conclusion=conclusion, cause=_cause(evaluation))
 
     def steps(self, evaluation: Evaluation) -> tuple[Step, ...]:
-        """Returns the steps. For an infinite run, a last one says how it continues."""
+        """Returns a description of each step of the run.
+
+        For an infinite run, an extra step says how the run continues.
+        """
         teller = StepTeller(evaluation.modules, ValueWords(self.names))
         steps = [self._step(1, FIRST, describe_initial(self.states[0]), self._beginning(teller, evaluation))]
         for index, taken in enumerate(evaluation.steps, 1):
@@ -148,7 +167,10 @@ class Counterexample:
         return tuple(steps)
 
     def _beginning(self, teller: StepTeller, evaluation: Evaluation) -> str:
-        """Returns the words for the first state. If the model has several, they say which one it is."""
+        """Returns the sentences that describe the initial state.
+
+        If the model has several initial states, the sentences include the values that identify this one.
+        """
         first, chosen = self.states[0], self._chosen(evaluation)
         values = "; ".join(f"{name} = {teller.words.of(first[name])}" for name in chosen)
         if self.events[0]:
@@ -164,7 +186,7 @@ class Counterexample:
         return f"At first, {values}." if chosen else "At first, the model is in its initial state."
 
     def _chosen(self, evaluation: Evaluation) -> list[str]:
-        """Returns the variables of the user's modules that may have another value in another initial state."""
+        """Returns the variables of the user's modules whose values may differ between the model's initial states."""
         if _ONE_INITIAL_STATE in self.tlc.output:
             return []
         modules = [module for name, module in evaluation.modules.items() if name not in bundled_modules()]

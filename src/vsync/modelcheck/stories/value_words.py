@@ -1,4 +1,4 @@
-"""The words for the values of a counterexample: views, messages, packets, and sets and records of them.
+"""Formats the values of a counterexample for its description: views, messages, packets, and sets and records of them.
 
 Spec: any; the shapes of views, messages and packets are those of VSTypes, Flush, SiteViews and StateTransfer.
 """
@@ -15,32 +15,40 @@ from vsync.modelcheck.tla.changes import is_empty, is_view
 from vsync.modelcheck.tla.values import Function, escaped, read_value
 
 _CARRIERS: Final = ("flush", "close", "handover")
-"""The packets whose purpose is to carry messages. Of these it is worth saying that they have none."""
+"""The types of packets whose purpose is to carry messages. If such a packet has none, its description says so."""
 _OF_EPOCHS: Final = ("close", "handover", "settle", "taken", "all settled")
-"""The packets whose field `time` has the number of an epoch."""
+"""The types of packets whose field `time` has the number of an epoch."""
 _OF_CHANGES: Final = frozenset({"change", "who", "process", "group", "by", "credentials"})
-"""The fields that a change of a view may have."""
+"""The fields that a record for a change of a view may have."""
 
 
 @attrs.frozen
 class ValueWords:
-    """Puts values into words. `names` has the short names of the messages, such as m1 for "p1-1".
+    """Formats TLA+ values as short text for the description of a counterexample.
 
-    A pair such as <<p1, 1>> need not be the identifier of a message. It gets that name only with `pairs_are_messages`.
+    `names` has the short names of the messages, such as m1 for "p1-1". A pair such as `<<p1, 1>>` need not be the
+    identifier of a message. So a bare pair is shown as a message's name only if `pairs_are_messages` is true.
     """
 
     names: Names
     pairs_are_messages: bool = False
 
     def of_text(self, text: str) -> str:
-        """Returns the words for a value in TLC's notation. A set that TLC has not enumerated stays as it is."""
+        """Parses a value in TLC's notation, and formats it as short text.
+
+        Text that cannot be parsed, such as a set that TLC has not enumerated, is only put on one line.
+        """
         try:
             return self.of(read_value(text))
         except InputError:
             return " ".join(text.split())
 
     def for_comment(self, names: Mapping[str, str]) -> dict[str, str | list[str]]:
-        """Returns the words for the names that a comment may use, and for their fields, such as `lease.holder`."""
+        """Returns the text to substitute for each name in a comment, and for each field of a name, such as
+        `lease.holder`.
+
+        `names` has the value of each name in TLC's notation. A set becomes a list with the text of each element.
+        """
         words: dict[str, str | list[str]] = {}
         for name, text in names.items():
             try:
@@ -50,8 +58,10 @@ class ValueWords:
         return words
 
     def with_fields(self, name: str, value: Any) -> dict[str, str | list[str]]:
-        """Like `for_comment`, for one name and its value."""
-        # The parts of a field such as a key, or of a member such as m, are one thing.
+        """Returns the text to substitute in a comment for `name`, which has this value, and for fields such as
+        `name.id`.
+        """
+        # A tuple in a field such as a key, or under a one-letter name such as m, is one thing and not a list of things.
         is_one = isinstance(value, tuple) and ("." in name or len(name) == 1 or not value)
         words = {name: self.of(value) if is_one else self._in_sentence(value)}
         if isinstance(value, Function):
@@ -60,7 +70,11 @@ class ValueWords:
         return words
 
     def _in_sentence(self, value: Any) -> str | list[str]:
-        """Like `of`, but a set is a list of words, and a record has no empty fields."""
+        """Formats a value for use within an English sentence.
+
+        A set, or a tuple without numbers, becomes a list with the text of each element. A truth value becomes "yes" or
+        "no", and a record loses its empty fields.
+        """
         if isinstance(value, bool):
             return "yes" if value else "no"
         if isinstance(value, Function) and self.of(value).startswith("["):
@@ -73,7 +87,7 @@ class ValueWords:
         return self.of(value)
 
     def of(self, value: Any) -> str:
-        """Returns the words for a value."""
+        """Formats a value as short text. Views, messages and packets are recognized, and shown by their names."""
         if isinstance(value, bool):
             return str(value).upper()
         if isinstance(value, frozenset):
@@ -87,7 +101,7 @@ class ValueWords:
         return '""' if value == "" else escaped(named(value))
 
     def of_packet(self, packet: Function) -> str:
-        """Returns the words for a record that is in flight."""
+        """Formats a packet record as its type with its details, such as "Flush (for view 2, with m1)"."""
         kind = "".join(word.capitalize() for word in str(packet.get("type", "packet")).split())
         details = ", ".join(self._details(packet))
         return f"{kind} ({details})" if details else kind
@@ -109,7 +123,7 @@ class ValueWords:
         return f"[{', '.join(fields)}]"
 
     def _change(self, change: Function) -> str:
-        """Returns the words for a change of a view, such as "add c (group g)"."""
+        """Formats a record for a change of a view, such as "add c (group g)"."""
         who, group = change.get("who") or change.get("process"), change.get("group")
         words = [change["change"], *([self.of(who)] if who else []), *([f"(group {self.of(group)})"] if group else [])]
         return f'"{" ".join(words)}"'
@@ -121,7 +135,10 @@ class ValueWords:
         return view_text({"id": view["id"], "members": [self.of(each) for each in members]}, self.names)
 
     def _details(self, packet: Function) -> Iterator[str]:
-        """Yields what a packet says. Empty fields, and timestamps that only a protocol can read, are left out."""
+        """Yields phrases for the contents of a packet, such as "for view 2".
+
+        Empty fields are left out, and so are timestamps that only a protocol can interpret.
+        """
         kind, rest = packet.get("type"), {key: part for key, part in packet.items() if not is_empty(part)}
         rest.pop("type", None)
         is_of_flush = isinstance(packet.get("messages"), frozenset)  # other packets may have fields of the same names
@@ -141,7 +158,10 @@ class ValueWords:
         yield from self._of_site_views(rest) if "ballot" in packet and "views" in packet else self._fields(rest)
 
     def _of_site_views(self, fields: dict[Any, Any]) -> Iterator[str]:
-        """Yields what a packet of SiteViews says. It has all views that its sender knows, of which the last matters."""
+        """Yields phrases for the contents of a packet of the protocol SiteViews, such as its proposal or its ballot.
+
+        Such a packet carries all views that its sender knows, but we show at most the last of them.
+        """
         views, proposal, ballot = fields.pop("views", ()), fields.pop("proposal", None), fields.pop("ballot", None)
         if proposal and not is_empty(proposal["view"]):
             yield f"{self.of(proposal['view'])}, proposed under ballot {proposal['ballot']}"
