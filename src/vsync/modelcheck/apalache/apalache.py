@@ -4,7 +4,7 @@ It can check two kinds of models:
 
 - *bounded*: no run up to a given length violates the invariant;
 - *inductive*: the invariant holds initially, every step preserves it, and it implies the desired property. Then the
-  property holds in runs of any length, for these constants. Each question is a separate run of Apalache.
+  property holds in runs of any length, for these constants. Each of the three is a separate run.
 
 Apalache is not a dependency. `VSYNC_APALACHE` may name its executable or jar; otherwise `apalache-mc` must be on the
 PATH. If it is missing, EngineMissing says what to do.
@@ -45,7 +45,10 @@ from vsync.modelcheck.tlc.tlc import find_java
 COUNTEREXAMPLE = "violation1.itf.json"
 """The file with the first counterexample, in the run directory."""
 RUN_TO_DEADLOCK = "violation0.itf.json"
-"""Apalache numbers a file by the violations that it has found, and a deadlock is none."""
+"""The file with the run that leads to a deadlock.
+
+Apalache numbers the file by the violations that it has found so far, and does not count a deadlock as a violation.
+"""
 NO_DEADLOCK = "--no-deadlock=true"
 """The option that turns the check for deadlocks off."""
 
@@ -59,7 +62,7 @@ class _Rejected(EngineError):
 
 
 class ApalacheVerdict(enum.StrEnum):
-    """Apalache's answer to one question."""
+    """The verdict of one run of Apalache."""
 
     HOLDS = "holds"
     VIOLATED = "violated"
@@ -79,16 +82,23 @@ class Question(NamedTuple):
     options: tuple[str, ...] = ()
 
     def arguments(self, *, constants: str, step: str) -> tuple[str, ...]:
-        """Returns Apalache's arguments before the file; `constants` and `step` are as for `ask`."""
+        """Returns the command-line arguments for this run of Apalache, without the name of the module's file.
+
+        `constants` names the operator that gives the constants their values, and `step` the next-state relation.
+        """
         asked = {"cinit": constants, "init": self.init, "next": step, "inv": self.invariant, "length": self.length}
         return ("check", *(f"--{name}={value}" for name, value in asked.items()), *self.options)
 
 
 @attrs.frozen(kw_only=True)
 class ApalacheResult:
-    """The answer to one question; for a violation with the counterexample, also as ITF text.
+    """The result of one run of Apalache.
 
-    `output` is what Apalache printed. If it was asked for several counterexamples, `further` has the others.
+    Attributes:
+        counterexample: The run that violates the invariant or reaches a deadlock, if there is one.
+        itf: The same run as Apalache has written it, in the Informal Trace Format.
+        output: What Apalache has printed.
+        further: The other counterexamples in that format, if Apalache was asked for several.
     """
 
     question: Question
@@ -134,12 +144,13 @@ def ask(
     step: str,
     timeout_seconds: float | None = None,
 ) -> ApalacheResult:
-    """Asks Apalache one question about the `given` modules, and returns the answer.
+    """Runs Apalache once on the `given` modules, to check what `question` describes, and returns the result.
 
-    `constants` names the operator that gives the constants their values, `step` the next-state relation.
+    `command` is the result of `find_apalache`. `constants` names the operator that gives the constants their values,
+    and `step` the next-state relation.
 
-    Raises EngineTimeout for `timeout_seconds`, and EngineError if Apalache came to no verdict or contradicts itself, or
-    if the model has no first state.
+    Raises EngineTimeout after `timeout_seconds`. Raises EngineError if Apalache gives no verdict or contradicts itself,
+    or if the model has no initial state.
     """
     run = partial(_run, command, constants=constants, step=step, timeout_seconds=timeout_seconds)
     try:
@@ -162,7 +173,7 @@ def _run(
     step: str,
     timeout_seconds: float | None,
 ) -> ApalacheResult:
-    """Runs Apalache on exactly these modules."""
+    """Runs Apalache on exactly the `given` modules. Unlike `ask`, this does not retry with the unpruned modules."""
     started = time.monotonic()
     run = EngineRun(
         engine="Apalache",
@@ -201,7 +212,8 @@ def _run(
         numbered = (output / COUNTEREXAMPLE.replace("1", str(number)) for number in itertools.count(2))
         further = tuple(path.read_bytes() for path in itertools.takewhile(Path.is_file, numbered))
     if runs_end:
-        # Apalache says the same if no run begins. A question without steps tells the two apart.
+        # Apalache gives the same outcome if there is no initial state. A check of length 0 raises an error in that
+        # case.
         first = question._replace(length=0)
         _run(command, given, first, constants=constants, step=step, timeout_seconds=timeout_seconds)
     return ApalacheResult(
@@ -237,7 +249,7 @@ _FAILURES = {
 }
 _RUNS_END = "ExecutionsTooShort"
 _CHECKING = "BoundedChecker"
-"""The pass of Apalache that asks the solver. Its log names each pass as it begins."""
+"""The name of Apalache's pass that calls the solver. If the log does not mention it, the check has never begun."""
 _OUTCOMES = {
     (_HOLDS, "NoError"): ApalacheVerdict.HOLDS,
     (_HOLDS, _RUNS_END): ApalacheVerdict.HOLDS,
@@ -271,9 +283,12 @@ def _outcome(stdout: str) -> str | None:
 
 
 def _counterexample(subject: str, verdict: ApalacheVerdict, output: Path) -> tuple[bytes | None, Behaviour | None]:
-    """Returns the counterexample in Apalache's run directory, as text and as a run; None twice if the answer has none.
+    """Reads the counterexample from Apalache's run directory, and returns both its raw text and the parsed run.
 
-    Raises NoFirstState if Apalache calls that a deadlock. It then writes no file, or one with only the constants.
+    Returns `(None, None)` if the verdict is "holds".
+
+    Raises NoFirstState if the model has no initial state. Apalache reports that as a deadlock, and writes either no
+    file or a file with only the constants.
     """
     if verdict is ApalacheVerdict.HOLDS:
         return None, None
@@ -297,11 +312,14 @@ def _first(pattern: str, text: str) -> str | None:
 
 _LOG_ENTRY = re.compile(r"(.*?) +([EWI])@\d\d:\d\d:\d\d\.\d+$", re.DOTALL | re.MULTILINE)
 _ERRORS_MAX = 3
-"""The first errors of Apalache name the cause; later ones follow from them."""
+"""How many of Apalache's errors we quote. The first errors name the cause, and later ones follow from them."""
 
 
 def _complaint(stdout: str, stderr: str) -> str:
-    """Returns Apalache's first error messages. Each entry of its log ends with a mark; that of an error is E@."""
+    """Returns the first few error messages in Apalache's output, or else the most relevant line of the output.
+
+    Each entry of Apalache's log ends with its level and time, such as `E@12:00:00.000` for an error.
+    """
     errors = [" ".join(text.split()) for text, mark in _LOG_ENTRY.findall(stdout) if mark == "E"]
     if errors:
         return " ".join(error[:600] for error in errors[:_ERRORS_MAX])

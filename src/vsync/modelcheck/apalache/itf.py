@@ -26,15 +26,17 @@ VIOLATES: Final = "violates"
 NESTING_MAX: Final = 200
 """How deep the JSON may nest. Reading, comparing and describing a value each take a few Python frames for a level."""
 _DIGITS_MAX: Final = 1000
-"""A longer integer is kept as text, since Python limits the digits that it converts."""
+"""The most digits that we convert to an integer. A longer number stays text, since Python limits such conversions."""
 
 
 class NoFirstState(InputError):
-    """The trace has only the constants. Apalache writes such a one if no state satisfies the initial predicate."""
+    """The model has no initial state. Apalache then writes no counterexample, or a trace with only the constants."""
 
 
 def with_formula(content: bytes, formula: str) -> bytes:
-    """Returns a counterexample that `read_itf` accepts, with the name of the formula that it violates."""
+    """Adds the name of the violated formula to the `#meta` object of a counterexample in ITF, and returns the new
+    JSON.
+    """
     trace = json.loads(content)
     meta = trace.pop("#meta", None)
     meta = {**(meta if isinstance(meta, dict) else {}), VIOLATES: formula}
@@ -42,9 +44,10 @@ def with_formula(content: bytes, formula: str) -> bytes:
 
 
 def read_itf(content: bytes, *, name: str) -> Behaviour:
-    """Returns the run that `content` describes; error messages call it `name`.
+    """Parses a counterexample in Apalache's Informal Trace Format, and returns the run.
 
-    Raises InputError with the place of the error if the content is not in this format.
+    Raises InputError, with the position of the error, if the content is not in this format. `name` identifies the
+    content in error messages.
     """
     try:
         trace = json.loads(content, parse_constant=_no_number, object_pairs_hook=_object)
@@ -109,7 +112,7 @@ def _state(where: str, variables: list[str], ignored: set[str], state: object) -
 
 
 def _value(where: str, value: Any) -> Any:
-    """Returns the Python value of an expression."""
+    """Converts a value from ITF's JSON into its Python form. `where` identifies the value in error messages."""
     if isinstance(value, str | bool | int):
         return value
     if isinstance(value, list):
@@ -125,7 +128,7 @@ def _value(where: str, value: Any) -> Any:
 
 
 def _special(where: str, key: str, content: Any) -> Any:
-    """Returns the Python value of an object with one key that begins with #."""
+    """Converts an ITF object with a single key that begins with #, such as `{"#set": [...]}`, into its Python form."""
     if key == "#bigint":
         if not isinstance(content, str) or not re.fullmatch(r"-?[0-9]+", content):
             _refuse(where, "the digits of an integer in #bigint", content)
@@ -156,7 +159,10 @@ def _function(where: str, pairs: list[Any]) -> Function:
 
 
 def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    """Returns a JSON object. Refuses duplicate keys, as either value could be meant."""
+    """Builds a dict from the pairs of a JSON object.
+
+    Raises ValueError for a duplicate key, as either value could be meant.
+    """
     result = dict(pairs)
     if len(result) != len(pairs):
         raise ValueError(f"an object with the same key twice, among {', '.join(key for key, _ in pairs)}"[:200])

@@ -1,8 +1,8 @@
-"""Keeps the list of the proofs' models in `listing.json`, beside `apalache.toml`.
+"""Caches the list of the proofs' models in `listing.json`, beside `apalache.toml`.
 
-Making these models, and the digests of their input, takes half a minute. To list them, their descriptions and digests
-are enough. So the file has those, with a digest of all files that they are made from. After a change of any of these,
-the list is not used until `bash .ci/renew` has written it again.
+Generating these models, and the digests of their input, takes half a minute. But listing them needs only their
+descriptions and digests. So the file has those, together with a digest of all the files from which the models are
+generated. After any of these files changes, the cache is ignored until `bash .ci/renew` has written it again.
 
 Spec: `spec/checks/apalache/listing.json`.
 """
@@ -23,7 +23,7 @@ VERSION: Final = 1
 
 _MODELCHECK: Final = Path(__file__).parents[1]
 _CODE: Final = ("proofs/**/*.py", "apalache/*.py", "tla/tla_source.py")
-"""The code that makes the models and their digests."""
+"""The source files that generate the models and their digests. A change in any of them outdates the cache."""
 
 
 class _Listed(msgspec.Struct, frozen=True, kw_only=True):
@@ -46,7 +46,10 @@ class _Listing(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def listed_models(path: Path) -> tuple[SymbolicModel, ...] | None:
-    """Returns the proofs' models for `apalache.toml` at `path`, or None without a current list. They cannot be run."""
+    """Reads the proofs' models from the cache `listing.json`, which lies beside the `apalache.toml` at `path`.
+
+    Returns None if the cache is missing or outdated. The models have no modules, so they can be listed, but not run.
+    """
     try:
         listing = msgspec.json.decode(path.with_name(FILE).read_bytes(), type=_Listing)
         if (listing.format, listing.version, listing.made_from) != (FORMAT, VERSION, _made_from(path)):
@@ -68,7 +71,7 @@ def listed_models(path: Path) -> tuple[SymbolicModel, ...] | None:
 
 
 def listing_of(path: Path, models: Sequence[SymbolicModel]) -> bytes:
-    """Returns the content of the file for the proofs' models of `apalache.toml` at `path`."""
+    """Returns the content of the cache `listing.json` for the proofs' `models`. `path` is that of `apalache.toml`."""
     copied = [name for name in _Listed.__struct_fields__ if name != "known_digest"]
     listed = (_Listed(**{name: getattr(each, name) for name in copied}, known_digest=each.digest()) for each in models)
     listing = _Listing(made_from=_made_from(path), models=tuple(listed))

@@ -1,15 +1,16 @@
-"""Checks the keys of a table of `apalache.toml`, and turns the table into questions for Apalache.
+r"""Validates a table of `apalache.toml`, and turns the table into *questions*, each of which is one run of Apalache.
 
-A bounded model is one question. An inductive one asks whether the invariant holds at first, whether it holds after each
-step from a state of `start`, and whether `start` implies the property. A property with a prime is about the steps from
-`start`, so its question takes one step: without any, Apalache would find nothing to check, and report success.
+A bounded model is one question. An inductive model asks whether the invariant holds initially, whether it holds after
+each step from a state of `start`, and whether `start` implies the property. A property with a prime is about the steps
+from `start`, so its question takes one step. Without a step, Apalache would find nothing to check, and report success.
 
-Apalache checks a formula with a prime only on the transitions that change one of its variables, unless its filter has
-excluded the step before. So such a formula is checked on the odd steps alone, and then on any even ones.
+Apalache normally checks a formula with a prime only on the transitions that change one of the formula's variables. It
+checks all transitions only if its invariant filter has excluded the previous step. So we check such a formula on the
+odd steps alone, and then in a second run on the even steps, if there are any.
 
-Those answers prove nothing about the states outside `start`. With `x \\in 0..5` in it, `x # 7` seems inductive for a
-counter that begins at 0. So two more questions ask whether every run stays within `start`. They come last, and only if
-the model is expected to hold, because a counterexample to an earlier question stands without them.
+Those answers prove nothing about the states outside `start`. If `start` contains `x \in 0..5`, then `x # 7` seems
+inductive for a counter that begins at 0. So two more questions ask whether every run stays within `start`. They come
+last, and only if the model is expected to hold, because a counterexample to an earlier question is valid without them.
 
 Spec: `spec/checks/apalache/apalache.toml`. The rule is that of Apalache's manual ("Checking an inductive invariant").
 """
@@ -42,11 +43,14 @@ _ODD_STEPS, _EVEN_STEPS = (
     f"--tuning-options=search.invariantFilter=.*[{digits}]->action.*|.*->state.*" for digits in ("13579", "02468")
 )
 _STRING_OR_ACTION = re.compile(r""""(?:[^"\\]|\\.)*"|('|\bUNCHANGED\b|\]_|>>_)""")
-"""Its group is what makes a formula one about a step. Strings are matched only to be skipped."""
+"""Matches and captures what makes a formula refer to the next state, such as a prime. Strings are only skipped."""
 
 
 def questions_of(table: Mapping[str, Any], modules: Mapping[str, Module]) -> tuple[Question, ...]:
-    """Returns the questions about the invariant of a model, which has these modules."""
+    """Returns the runs of Apalache that check the invariant of the model in a table of `apalache.toml`.
+
+    `modules` are the model's TLA+ modules, which show whether a formula refers to the next state.
+    """
     init, invariant, options = table["init"], table["invariant"], _options(table)
     each_step = (_ODD_STEPS,) if _is_about_a_step(invariant, modules) else ()
     if table["kind"] == "bounded":
@@ -72,7 +76,11 @@ def _is_about_a_step(name: str, modules: Mapping[str, Module]) -> bool:
 
 
 def start_questions_of(table: Mapping[str, Any]) -> tuple[Question, ...]:
-    """Returns the questions that show that every run stays within `start`; none if the model does not need them."""
+    """Returns the runs of Apalache which show that the formula `start` of an inductive model covers all reachable
+    states.
+
+    There are none if the model is bounded, is expected to be violated, or uses the invariant itself as `start`.
+    """
     if table["kind"] != "inductive" or table["verdict"] != "holds" or table["start"] == table["invariant"]:
         return ()
     start = table["start"]
@@ -80,12 +88,15 @@ def start_questions_of(table: Mapping[str, Any]) -> tuple[Question, ...]:
 
 
 def _options(table: Mapping[str, Any]) -> tuple[str, ...]:
-    """Returns the options of a question with steps. One without steps finds a deadlock only if it has no state."""
+    """Returns the option that turns off Apalache's check for deadlocks, if a model's table has `deadlock = false`.
+
+    Only runs with steps need the option. A run of length 0 reports a deadlock only if there is no initial state.
+    """
     return () if table.get("deadlock", True) else (NO_DEADLOCK,)
 
 
 def check_keys(name: str, table: dict[str, Any]) -> None:
-    """Raises InputError for a key that is unknown or missing, or has an invalid value."""
+    """Validates a table of `apalache.toml`. Raises InputError for an unknown or missing key, or an invalid value."""
     _KEYS.check(name, table)
     kind = table["kind"]
     if _NEEDED_BY_KIND[kind] not in table:

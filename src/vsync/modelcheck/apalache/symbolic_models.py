@@ -20,10 +20,10 @@ If a violation is expected, `fails` names the question that finds it: "at first"
 has `length`, the largest number of steps, instead of `start` and `implies`. Tables with the key `proof` are read by
 `vsync.modelcheck.proofs.wrappers`.
 
-`record_verdict` stores Apalache's version (`apalache`) and a `digest` of what it was asked in `results.toml`. If there
-is none, or if the model's table has these keys itself, they go into that table. A verdict counts as Apalache's only
+`record_verdict` stores Apalache's version (`apalache`) and a `digest` of its input in `results.toml`. If there is no
+such file, or if the model's table has these keys itself, they go into that table. A verdict counts as Apalache's only
 while the digest is that of the present modules and questions. If it rests on a `start` that Apalache could not check,
-`assumed` names that.
+the key `assumed` names that formula.
 
 Spec: `spec/checks/apalache/apalache.toml`.
 """
@@ -60,11 +60,14 @@ from vsync.modelcheck.tla.tla_source import modules_used
 from vsync.outputs import beginning_with, check_unnamed, trace_of, write_unnamed
 
 PLANTED = "planted"
-"""The variable that says which planted mistake a run has."""
+"""The name of the TLA+ variable that says which planted bug is active in a run."""
 
 
 class Recorded(NamedTuple):
-    """A verdict that this version of Apalache gave on the input with this digest, if need be on an `assumed` start."""
+    """A stored verdict of Apalache, with Apalache's version and the digest of its input.
+
+    `assumed` names the model's `start` formula if the verdict assumes, without a check, that no run leaves its states.
+    """
 
     verdict: str
     version: str
@@ -74,13 +77,19 @@ class Recorded(NamedTuple):
 
 @attrs.frozen(kw_only=True)
 class SymbolicModel:
-    """One model for Apalache: its questions, and which of them must find a violation.
+    """One model for Apalache: the runs of Apalache (*questions*) that check it, and the expected verdict.
 
-    The model of a `proof` has `generated` modules around `module`, as `input_for` takes them. If the proof is about
-    a part of that module, `projection` writes the module of this part, which takes its place. A model with `planted`
-    mistakes needs a counterexample for each, whose variable `planted` names it. `recorded` has the verdict, version and
-    digest of the last run that was pinned. A model that is only listed has its `known_digest` in place of any input.
-    `start_questions` are asked last, if the answers to `questions` are as expected.
+    Attributes:
+        fails: The name of the question that must find a violation, or None if the model must hold.
+        proof: The name of the z3 proof from which the model was generated, if any.
+        generated: For such a model, the texts of the generated modules that wrap `module`.
+        projection: If the proof is about only a part of `module`, a function that generates a module for that part.
+            Apalache gets the generated module instead.
+        planted: The names of the planted bugs. Apalache must find a counterexample for each.
+        recorded: The stored verdict of an earlier run, if any.
+        known_digest: The digest of a model that was read from the cache `listing.json`, and so has no modules.
+        start_questions: The questions which check that the induction covers all reachable states. They are asked last,
+            if the answers to `questions` are as expected.
     """
 
     name: str
@@ -104,7 +113,7 @@ class SymbolicModel:
 
     @property
     def all_questions(self) -> tuple[Question, ...]:
-        """The questions in the order in which they are asked."""
+        """All runs of Apalache for this model, in order: `questions`, and then `start_questions`."""
         return (*self.questions, *self.start_questions)
 
     @property
@@ -120,7 +129,7 @@ class SymbolicModel:
         return input_for(self.module, (self.constants, self.next, *asked), self.generated, self.sources)
 
     def digest(self) -> str:
-        """Returns a digest of the modules, the questions, and which of them finds a violation."""
+        """Returns a hash of the model's modules, its runs of Apalache, and its expected result."""
         if self.known_digest:
             return self.known_digest
         return self.input().digest(self.constants, self.next, [tuple(each) for each in self.all_questions], self.fails)
@@ -134,12 +143,15 @@ class SymbolicModel:
 
 @attrs.frozen(kw_only=True)
 class SymbolicResult:
-    """The result of a model.
+    """The result of checking one model with Apalache.
 
-    `answers` has the answers to its questions; after a violation, no further question is asked. `reasons` lists the
-    differences from what is expected. `not_run` is the reason if Apalache was not started. `digest` is that of
-    the model when it was checked, and `files` are the originals of the modules that Apalache was given. `assumed`
-    has a sentence for what the verdict rests on, but Apalache could not check.
+    Attributes:
+        answers: The result of each run of Apalache. No further run follows a violation.
+        reasons: A message for each difference from the expected result.
+        not_run: The reason why Apalache was not started, or None if it was.
+        digest: The digest of the model when it was checked.
+        files: The original files of the modules that Apalache was given.
+        assumed: A sentence for each assumption on which the verdict rests, and that Apalache could not check.
     """
 
     model: SymbolicModel
@@ -157,12 +169,12 @@ class SymbolicResult:
 
     @property
     def has_verdict(self) -> bool:
-        """Whether Apalache reached a verdict: a violation, a deadlock, or neither for any question on the invariant."""
+        """Whether Apalache has found a violation or a deadlock, or has completed all its checks of the invariant."""
         return self.refuted is not None or len(self.answers) >= len(self.model.questions)
 
     @property
     def refuted(self) -> ApalacheResult | None:
-        """The answer with a violation, if there is one."""
+        """The result of the run of Apalache that found a violation or a deadlock, or None if no run did."""
         return next((answer for answer in self.answers if answer.verdict is not ApalacheVerdict.HOLDS), None)
 
 
@@ -193,7 +205,7 @@ def read_tables(path: Path) -> dict[str, dict[str, Any]]:
 
 
 def recorded_in(table: Mapping[str, Any]) -> Recorded | None:
-    """Returns the verdict that a table records, if it also says which Apalache gave it, and on what."""
+    """Returns the verdict of Apalache that is stored in a model's table, or None if it lacks a version or a digest."""
     keys = ("verdict", "apalache", "digest")
     if not all(key in table for key in keys):
         return None
@@ -201,7 +213,10 @@ def recorded_in(table: Mapping[str, Any]) -> Recorded | None:
 
 
 def record_verdict(result: SymbolicResult, path: Path) -> bool:
-    """Records the expected verdict of a model of `apalache.toml` at `path`, and returns whether it is new."""
+    """Stores Apalache's verdict on a model if it is the expected one. Returns whether the stored entry has changed.
+
+    `path` is that of the model's `apalache.toml`. The entry goes into `results.toml`, or else into the model's table.
+    """
     version = result.answers[-1].version if result.as_expected else None
     if version is None or result.digest is None:
         return False
@@ -274,7 +289,10 @@ def run_symbolic_models(
 
 
 def _run(command: tuple[str, ...], model: SymbolicModel, timeout_seconds: float | None) -> SymbolicResult:
-    """Asks the questions of one model. If Apalache fails, the result has the reason."""
+    """Runs Apalache for each question of one model, and returns the result.
+
+    If Apalache fails, the result has the reason.
+    """
     answers: list[ApalacheResult] = []
     try:
         given, digest = model.input(), model.digest()
@@ -298,7 +316,11 @@ def _run(command: tuple[str, ...], model: SymbolicModel, timeout_seconds: float 
 
 
 def _with_start_checked(result: SymbolicResult, answer: Callable[[Question], ApalacheResult]) -> SymbolicResult:
-    """Returns the result after the questions about `start`. From the first that has no answer, they are assumed."""
+    """Checks that a model's induction covers all reachable states, and returns `result` updated with the outcome.
+
+    `answer` runs Apalache for one of the model's `start_questions`. If Apalache fails on one, that question and the
+    later ones are reported as assumptions.
+    """
     questions = result.model.start_questions
     for number, question in enumerate(questions):
         try:
@@ -317,10 +339,13 @@ def _with_start_checked(result: SymbolicResult, answer: Callable[[Question], Apa
 
 
 def _answer_about_start(question: Question, answer: Callable[[Question], ApalacheResult]) -> ApalacheResult:
-    """Returns the answer to a question with `start` as its invariant. Raises EngineError if it cannot be trusted.
+    """Runs Apalache with a model's `start` formula as the invariant.
 
-    As an invariant, `x = Gen(3)` says that x equals every generated value, so Apalache refutes it in any state. A
-    violation therefore counts only if Apalache agrees that the states of `start` satisfy `start`.
+    Raises EngineError if a violation cannot be trusted.
+
+    `start` is written to generate states, and may be unusable as an invariant. For example, `x = Gen(3)` would say that
+    x equals every generated value, so Apalache refutes it in any state. A violation therefore counts only if Apalache
+    agrees that the states of `start` satisfy `start`.
     """
     result = answer(question)
     start = question.invariant
@@ -332,19 +357,26 @@ def _answer_about_start(question: Question, answer: Callable[[Question], Apalach
 
 
 def _claim(question: Question) -> str:
-    """Returns what a question about `start` is to show."""
+    """Returns the claim that one of a model's `start_questions` checks, such as "each step preserves Start"."""
     if question.name == START_AT_FIRST:
         return f"{question.init} implies {question.invariant}"
     return f"each step preserves {question.invariant}"
 
 
 def _may_leave_out_states(result: SymbolicResult) -> bool:
-    """Whether the step may start from too few states: a proof is for all sizes, and an assumed `start` is unchecked."""
+    """Returns whether Apalache's inductive step may have started from too few states to be convincing.
+
+    That is possible for the model of a proof, which checks a few processes, while the proof is about any number. It is
+    also possible if we had to assume that the `start` formula covers all reachable states.
+    """
     return bool(result.model.proof or result.assumed)
 
 
 def _never_enabled(result: SymbolicResult) -> tuple[str, ...]:
-    """Returns a sentence if the inductive step holds, but some of its transitions are never enabled."""
+    """Returns a tuple with a message if the inductive step holds, but some transitions are never enabled.
+
+    Such a transition preserves any invariant, so the step says nothing about it. The tuple is otherwise empty.
+    """
     for answer in result.answers:
         disabled = Counter(re.findall(r"Step [1-9]\d*: Transition #(\d+(?: \[.*\])?) is disabled", answer.output))
         never = [number for number, steps in disabled.items() if steps >= answer.question.length]
@@ -355,13 +387,17 @@ def _never_enabled(result: SymbolicResult) -> tuple[str, ...]:
 
 
 def planted_found(answer: ApalacheResult) -> dict[str, bytes]:
-    """Returns the counterexamples of an answer, as ITF text, by the planted mistake that each shows."""
+    """Returns the counterexamples from a run of Apalache, as ITF text, by the name of the planted bug that each
+    shows.
+    """
     texts = [text for text in (answer.itf, *answer.further) if text is not None]
     return {str(read_itf(text, name="a counterexample").states[-1].get(PLANTED)): text for text in texts}
 
 
 def _reasons(model: SymbolicModel, last: ApalacheResult) -> tuple[str, ...]:
-    """Returns how the last answer differs from the expected one."""
+    """Returns a tuple with a message if the result of a model's last run of Apalache is unexpected, or else an empty
+    tuple.
+    """
     actual = "holds" if last.verdict is ApalacheVerdict.HOLDS else f"{last.verdict.value} ({last.question.name})"
     expected = "holds" if model.fails is None else f"violated ({model.fails})"
     if missed := [name for name in model.planted if name not in planted_found(last)]:
@@ -378,12 +414,15 @@ def _reasons(model: SymbolicModel, last: ApalacheResult) -> tuple[str, ...]:
 
 
 def write_counterexample(result: SymbolicResult, directory: Path) -> Path | None:
-    """Writes the counterexample of a model as a trace, and returns its path; None if there is no counterexample.
+    """Writes a model's counterexample into a directory as a trace, and returns its path, or None if there is none.
 
-    Apalache's own file is written beside it, as `.itf.json`, with the name of the violated formula. If the module has
-    no histories, there is no trace, and the path of that file is returned. The counterexample of each planted mistake
-    is also written under its name. Raises InputError if a file cannot be written, or would replace one that is not of
-    an earlier counterexample.
+    Apalache's own file is written beside the trace, as `.itf.json`, with the name of the violated formula added. If the
+    model has planted bugs, the counterexample of each is also written to a file that is named after the bug.
+
+    If the module does not record the events of its processes, there can be no trace, and the path of the `.itf.json`
+    file is returned.
+
+    Raises InputError if a file cannot be written, or would overwrite anything other than an earlier counterexample.
     """
     refuted = result.refuted
     if refuted is None or refuted.counterexample is None or refuted.itf is None:
