@@ -135,7 +135,11 @@ class SymbolicModel:
         return self.input().digest(self.constants, self.next, [tuple(each) for each in self.all_questions], self.fails)
 
     def confirmed_by(self) -> str | None:
-        """Returns the version of Apalache that gave the expected verdict on the present input; None if none did."""
+        """Returns the version of Apalache that is recorded to have given the expected verdict on the model as it is
+        now.
+
+        Returns None if no verdict is recorded, or if the model has changed since it was recorded.
+        """
         recorded = self.recorded
         current = recorded is not None and (recorded.verdict, recorded.digest) == (self.verdict, self.digest())
         return recorded.version if recorded and current else None

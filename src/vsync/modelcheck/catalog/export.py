@@ -38,7 +38,10 @@ def exported_config(model: Model) -> str:
 
 
 def tlc_command(model: Model) -> tuple[str, ...]:
-    """Returns the command that checks an exported model in its folder. The module `tlc` explains the options."""
+    """Returns the command line with which plain TLC checks an exported model, when it is run in the export's folder.
+
+    `vsync.modelcheck.tlc.tlc` explains the options.
+    """
     cache = () if model.tlc_cache else (NO_CACHE,)
     java = (str(find_java()), "-Xss8m", *cache, "-cp", plain_class_path(find_jar()))
     options = (*(model.random.options if model.random else ()), *("-deadlock",) * (not model.deadlock))

@@ -148,9 +148,11 @@ class Model:
     _snapshot: GeneratedConfig | None = attrs.field(default=None, eq=False, repr=False)
 
     def with_snapshot(self) -> "Model":
-        """Returns the model with a copy of its present `.cfg` file, for one check and the report on it.
+        """Returns a copy of the model that has frozen the current text of its `.cfg` file, for one check and its
+        report.
 
-        The author may add an invariant to the file while TLC runs, and the report must not say that it holds.
+        Suppose that the author adds an invariant to the file while TLC runs. The report must not say that this
+        invariant holds.
         """
         if not isinstance(self._config, Path) or self.changed_constants:
             return self
@@ -218,7 +220,7 @@ class Model:
 
     @property
     def folder(self) -> Path:
-        """The folder in which the model is stated."""
+        """The folder with the model's `models.toml`, or with its `.cfg` file if the model was given as a file."""
         return (self.listed_in or self.config).parent
 
     @property
@@ -326,7 +328,9 @@ def refuse_unknown_constants(model: Model, library: Sequence[Path]) -> None:
 
 
 def models_to_verify(models: Sequence[Model]) -> tuple[Model, ...]:
-    """Returns the models that `vsync verify` chooses from; if no model has the key `verify`, the quick ones."""
+    """Returns the models from which `vsync verify` chooses: those with `verify = true`, or else all of the quick
+    tier.
+    """
     return tuple(model for model in models if model.verify) or select(models, tier="quick")
 
 
@@ -504,7 +508,9 @@ def _read_tables(path: Path) -> dict[str, dict[str, Any]]:
 
 
 def _fix(name: str, table: dict[str, Any]) -> tuple[tuple[str, str], ...]:
-    """Returns the replacements that remove a planted bug from its configuration."""
+    """Returns the key `fix` of a planted bug's table: pairs of a text in the configuration and its bug-free
+    replacement.
+    """
     fix = tuple(table.get("fix", {}).items())
     if fix and (table["kind"] != "planted bug" or not all(isinstance(right, str) for _, right in fix)):
         raise InputError(f"{name}: `fix` is only for planted bugs, and maps texts to texts: correct or remove it")
@@ -561,7 +567,7 @@ def _check_reaches(model: Model) -> None:
 
 
 def _check_verdict(model: Model, listed: Listed) -> None:
-    """Raises InputError if kind, verdict, `by` and the pinned counts contradict each other."""
+    """Raises InputError if a model's kind, expected verdict, key `by` and stored state count contradict each other."""
     must_fail = model.kind in ("planted bug", "reached")
     if must_fail and model.verdict != "violated":
         raise InputError(f"{model.name}: a model of the kind {model.kind} must have the verdict 'violated'")

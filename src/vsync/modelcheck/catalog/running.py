@@ -305,7 +305,7 @@ def differences_from(model: Model, tlc: TlcResult) -> tuple[str, ...]:
 
 
 def _count_differences(model: Model, tlc: TlcResult) -> tuple[str, ...]:
-    """Returns how the counts of a search that has found no violation differ from the pinned ones."""
+    """Returns a message for the state count, and one for the depth, if TLC's number differs from the stored one."""
     reasons = []
     pinned = "pinned with TLC's cache" if model.pinned_with_cache else "pinned"
     if model.states is not None and tlc.distinct != model.states:
@@ -316,7 +316,9 @@ def _count_differences(model: Model, tlc: TlcResult) -> tuple[str, ...]:
 
 
 def _violation_differences(model: Model, tlc: TlcResult) -> tuple[str, ...]:
-    """Returns how `tlc` differs from the violation that `model` expects."""
+    """Returns a tuple with a message if TLC has not found the violation that a model expects, or else an empty
+    tuple.
+    """
     if tlc.verdict is TlcVerdict.HOLDS:
         what = {"planted bug": "the planted bug was not found", "reached": "the case was not reached"}
         return (f"{model.by} should be violated, but holds: {what.get(model.kind, 'nothing was violated')}",)
@@ -367,7 +369,7 @@ def _names(tlc: TlcResult) -> str:
 
 @attrs.frozen(kw_only=True)
 class _Runner:
-    """The state that the threads of one `run_models` share."""
+    """Checks the models of one call of `run_models`, and holds the state that its threads share."""
 
     on_event: Callable[[ModelEvent], None]
     library: tuple[Path, ...]
@@ -386,7 +388,10 @@ class _Runner:
             self.on_event(event)
 
     def in_parallel(self, models: Sequence[Model], cores: int) -> Generator[ModelResult, None, None]:
-        """Yields the results as they come. Closing the generator early ends every TLC."""
+        """Checks models in parallel, and yields each result when it is ready.
+
+        Closing the generator early ends every TLC.
+        """
         with ThreadPoolExecutor(max_workers=cores) as pool:
             try:
                 for future in as_completed([pool.submit(self.run, model, 1) for model in models]):
@@ -397,7 +402,10 @@ class _Runner:
                 raise
 
     def run(self, model: Model, workers: int, *, distributed: bool = False) -> ModelResult:
-        """Checks one model. If TLC fails, the result has the reason, unless TLC was stopped on purpose."""
+        """Checks one model, and returns its result.
+
+        If TLC fails, the result has the reason. The exception is raised instead if we have stopped TLC on purpose.
+        """
         self.report(ModelStarted(model=model, workers=workers))
         try:
             model = model.with_snapshot()

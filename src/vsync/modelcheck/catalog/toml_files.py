@@ -19,7 +19,10 @@ def parse_toml(text: str) -> dict[str, Any]:
 
 
 def tables_in(path: Path) -> dict[str, dict[str, Any]]:
-    """Returns the tables of a list of models. Raises InputError if the file is unreadable or has anything else."""
+    """Reads a TOML file with models, and returns its tables by name.
+
+    Raises InputError if the file cannot be read, or has a key outside any table.
+    """
     try:
         tables = parse_toml(read_text(path, strict=True))
     except OSError as error:

@@ -101,7 +101,9 @@ def _is_export(config: Path, models: Sequence[Model]) -> bool:
 
 
 def unused_modules(models: Sequence[Model], directory: Path) -> list[Path]:
-    """Returns the author's new modules that nothing uses: no other module, none of these models, and not Apalache."""
+    """Returns the author's new TLA+ modules in a directory that no other module, no model and no `apalache.toml`
+    uses.
+    """
     modules = _files_below(directory, "*.tla")
     used = {name for path in modules for name in read_module(path).uses}
     used.update(model.module.stem for model in models)
@@ -153,7 +155,10 @@ def look_at_unchanged(models: Sequence[Model]) -> list[str]:
 
 
 def unread_edits(directory: Path, read: Collection[Path]) -> list[Path]:
-    """Returns the edited copies of bundled modules in a directory that are not among the files `read`."""
+    """Returns the modules in a directory that the author has edited, but that the check has not read.
+
+    Only copies of bundled modules are considered. `read` has the files that the check has read.
+    """
     done = {path.resolve() for path in read}
     copies = (path for path in _files_below(directory, "*.tla") if path.stem in bundled_modules())
     return edited(path for path in copies if path.resolve() not in done)

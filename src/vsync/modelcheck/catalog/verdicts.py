@@ -77,7 +77,10 @@ def held_in(result: ModelResult) -> tuple[str, ...]:
 
 
 def remark_on(result: ModelResult) -> str:
-    """Returns how a result differs from the expected one, without repeating the verdict; empty if it does not."""
+    """Returns a remark, such as "it should hold", on how a result differs from the expected one.
+
+    The remark follows the verdict, and so does not repeat it. It is empty if the result is as expected.
+    """
     if result.tlc is not None and result.tlc.verdict.violated and result.reasons:
         expected = result.model.by
         return f"it should violate {expected} instead" if expected else "it should hold"

@@ -30,7 +30,7 @@ _HAS_NO_VALUE: Final = (
 
 
 class Constraints:
-    """The CONSTRAINTS and ACTION_CONSTRAINTS of a model."""
+    """Tracks whether a run has violated the CONSTRAINTS or ACTION_CONSTRAINTS of a model's configuration."""
 
     def __init__(self, model: Model) -> None:
         self._tool, self._output = model.tool, model.output

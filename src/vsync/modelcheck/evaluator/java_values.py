@@ -123,7 +123,10 @@ def elements_of(elements: Any) -> Iterator[Any]:
 
 
 def are_equal(one: Any, other: Any) -> bool:
-    """Whether two values are equal. Those that TLC refuses to compare, such as a number and a string, are not."""
+    """Returns whether two of TLC's values are equal.
+
+    Values that TLC refuses to compare, such as a number and a string, count as different.
+    """
     try:
         return bool(one.equals(other))
     except JException:

@@ -233,7 +233,9 @@ class Model:
             raise self._refusal(str(error.getMessage() or error), output.take()) from None
 
     def _refusal(self, message: str, printed: str) -> InputError:
-        """Returns the error for a model that TLC has not loaded."""
+        """Returns the exception to raise when TLC has failed to load the model, given TLC's error message and its
+        output.
+        """
         # These take a tenth of a second to import.
         from vsync.modelcheck.tlc.newer_features import advice_on
         from vsync.modelcheck.tlc.tlc_output import sany_complaint

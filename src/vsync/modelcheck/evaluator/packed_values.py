@@ -49,7 +49,10 @@ def function(pairs: Mapping[Packed, Packed]) -> Packed:
 
 
 def rank(value: Packed) -> tuple[int, Any]:
-    """Returns a key that sorts values alike in every process. The order of a frozenset depends on the hash seed."""
+    """Returns a sort key for a packed value, so that every process orders the elements of a set in the same way.
+
+    The iteration order of a frozenset would depend on the process's hash seed.
+    """
     if isinstance(value, int):
         return 0, value
     if isinstance(value, str):
@@ -113,7 +116,10 @@ def in_tla(
 
 
 def _merged(pairs: list[str]) -> str:
-    """Joins pairs in a balanced tree of `@@`. In a chain, TLC would copy all earlier pairs for each further one."""
+    """Joins texts of the form `key :> value` into one TLA+ function, with a balanced tree of `@@` operators.
+
+    In a linear chain of `@@`, TLC would copy all earlier pairs for each further pair.
+    """
     if len(pairs) == 1:
         return f"({pairs[0]})"
     middle = len(pairs) // 2

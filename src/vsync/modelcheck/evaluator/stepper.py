@@ -192,7 +192,7 @@ class Stepper:
         }
 
     def _with_unrecorded(self, states: Iterable[State]) -> list[State]:
-        """Returns these states, and all that unrecorded actions lead to."""
+        """Returns the given states, and all states reachable from them by actions that the test does not report."""
         reached = list(dict.fromkeys(states))
         seen = set(reached)
         for state in reached if self._unrecorded else ():
@@ -225,7 +225,9 @@ class Stepper:
         return min((each for each in states if each in self._broken), default=None)
 
     def _differences(self, state: Any, variables: Named) -> list[tuple[str, Any, Any]]:
-        """Returns the name of each variable that differs, with its value in the state and the given one."""
+        """Returns the name of each variable whose value in a state differs from that in `variables`, with both
+        values.
+        """
         both = ((name, self._reader(name)(state), self.model.values.of(value)) for name, value in variables)
         return [(name, right, given) for name, right, given in both if not are_equal(right, given)]
 

@@ -43,7 +43,7 @@ class Conclusion:
     Attributes:
         finding: Which formula is violated, in a sentence.
         rule: What the formula says, in a sentence.
-        argument: The sentences that show why the run violates it. There are none if TLC could not evaluate the formula's parts.
+        argument: Sentences that show why the run violates the formula. It is empty if TLC could not evaluate its parts.
         source: Whether the argument is about the events of the trace, or about the parts of the formula.
         legend: The meanings of the variables and the notation that the argument uses.
         formulas: The definitions within which the formula fails, in TLA+.

@@ -228,7 +228,10 @@ def _of_all(value: Any) -> str:
 
 
 def is_view(record: Function) -> bool:
-    """Whether a record has the shape of a view. A user's model may give these fields other types."""
+    """Returns whether a record has the fields of a view, `id` and `members`, with the right types.
+
+    We check the types, because a user's model may use the same field names for something else.
+    """
     has_members = isinstance(record.get("members"), tuple) and isinstance(record.get("sites", ()), tuple | frozenset)
     return isinstance(record.get("id"), int) and has_members
 

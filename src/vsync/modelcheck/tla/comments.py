@@ -118,7 +118,7 @@ def sentence_for_case(action: Definition, module: Module, arguments: Sequence[st
 
 
 def choices_in(sentence: str, action: Definition) -> set[str]:
-    """Returns the names in a sentence that the action binds with `\\E`."""
+    r"""Returns the names in a sentence from an action's comment that are variables of an `\E` in the action's body."""
     bound = " ".join(re.findall(r"\\E ([\w, ]+) \\in\b", action.body))
     return _names_in(sentence).intersection(re.findall(r"\w+", bound))
 

@@ -87,7 +87,7 @@ def why_too_old(library: Sequence[Path]) -> str:
 
 
 def how_to_renew() -> str:
-    """Returns the remedy for a copy that is too old."""
+    """Returns a sentence that tells the user how to replace an outdated copy of the specification."""
     return f"To renew it, copy {spec_directory()} again, and repeat your edits in the new copy"
 
 

@@ -113,7 +113,9 @@ def definitions_in(text: str) -> dict[str, str]:
 
 
 def _without_theorems(module: Module) -> Module:
-    """Returns a module without its unnamed theorems, which would keep the definitions that they mention."""
+    """Returns a module without its unnamed theorems, which would otherwise make the definitions in them count as
+    used.
+    """
     text = module.text
     for theorem in reversed(list(UNNAMED_THEOREM.finditer(module.plain))):
         if not hides_a_unit(_PROOF.sub("", theorem[0])):
@@ -151,7 +153,7 @@ def _fits(override: str, module: str, place: _Span, modules: Mapping[str, Module
 
     `override` is the override's text, and `place` is the position in `module`. The override must mean the same there.
     So it must mention nothing that is introduced only later, and nothing to which a LOCAL definition gives another
-    meaning. Any LOCAL symbol, such as `++`, prevents the move.
+    meaning. Any earlier LOCAL symbol, such as `++`, prevents the move.
     """
     introduced = {name for each in modules.values() for name in each.definitions}
     introduced |= _words(" ".join(names for each in modules.values() for names in _DECLARATION.findall(each.plain)))
