@@ -135,7 +135,7 @@ class Ranking:
                     if name in fixes or not model.fix:
                         self._kills[twin][f"{model.checks}!{name}"] += PLANTED
             if model.name in record.seconds and _size(model) >= 100 and not model.theorem:
-                rates[_sort(model)].append(max(0.0, record.seconds[model.name] - _START_SECONDS) / _size(model))
+                rates[_timing_group(model)].append(max(0.0, record.seconds[model.name] - _START_SECONDS) / _size(model))
         self._rates = {sort: median(each) for sort, each in rates.items()}
 
     def seconds(self, model: Model) -> float:
@@ -148,7 +148,7 @@ class Ranking:
         least, most = _LIMITS[model.length]
         if model.verdict == "holds" and not _size(model):  # e.g. a twin, which unlike its bug explores every state
             return max(least * 2, 30.0)
-        rate = self._rates.get(_sort(model), _STEP_SECONDS if model.random else _STATE_SECONDS)
+        rate = self._rates.get(_timing_group(model), _STEP_SECONDS if model.random else _STATE_SECONDS)
         estimate = _START_SECONDS + _size(model) * rate
         return min(most, max(least, estimate))
 
@@ -192,7 +192,7 @@ def _size(model: Model) -> int:
     return model.random.runs * model.random.steps if model.random else model.states or 0
 
 
-def _sort(model: Model) -> tuple[str, bool, bool]:
+def _timing_group(model: Model) -> tuple[str, bool, bool]:
     """Returns a key that groups models which take a similar time per state, for estimating unrecorded times.
 
     Brief models form separate groups, because they run without the JVM's optimizing compiler.

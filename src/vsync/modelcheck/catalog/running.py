@@ -187,7 +187,7 @@ def run_models(
     find_java()
     find_jar()
     cores = max(1, cores or usable_cores())
-    shares = not for_stories and can_share() and sum(map(_can_be_confirmed, models)) >= SHARING_MIN
+    shares = not for_stories and can_share() and sum(map(_suits_shared_jvm, models)) >= SHARING_MIN
     runner = _Runner(on_event=on_event or (lambda _: None), library=tuple(library), shares=shares, watches=watches)
     remote = {model.name for model in models if distributed and not model.random and can_be_distributed(model.config)}
     alone = {model.name: model for model in models if model.name in remote or model.runs_alone}
@@ -335,7 +335,7 @@ def _missed(premises: Sequence[Premise], tlc: TlcResult) -> tuple[Premise, ...]:
     return tuple(each for each in premises if tlc.verdict is TlcVerdict.HOLDS and each.label not in reached)
 
 
-def _vacuity(premise: Premise) -> str:
+def _describe_missed_premise(premise: Premise) -> str:
     if not premise.guarantees:
         return f"it never takes the step {premise.name}: raise its bounds, or let another model claim it in steps.toml"
     return (
@@ -344,7 +344,7 @@ def _vacuity(premise: Premise) -> str:
     )
 
 
-def _has_reached(model: Model, library: Sequence[Path]) -> bool:
+def _is_known_to_reach_cases(model: Model, library: Sequence[Path]) -> bool:
     """Returns whether a model is already known to reach all the situations that it lists under `reaches`.
 
     That is so if the model lists none, or if its present text has a recorded result.
@@ -352,7 +352,7 @@ def _has_reached(model: Model, library: Sequence[Path]) -> bool:
     return not model.reaches or model.recorded == model_digests([model], library)[model.name]
 
 
-def _can_be_confirmed(model: Model) -> bool:
+def _suits_shared_jvm(model: Model) -> bool:
     """Returns whether a model may be tried in a shared JVM, which is trusted only to confirm an expected result.
 
     The model must be brief and need no special JVM. Its expected result must be known exactly: either a violation, or
@@ -426,7 +426,7 @@ class _Runner:
         digest = premise_digests([model], library).get(model.name)
         due = () if digest == model.witnessed else model.claimed
         # A distributed run cannot report which premises and cases it reaches.
-        distributed = distributed and not due and _has_reached(model, library)
+        distributed = distributed and not due and _is_known_to_reach_cases(model, library)
         is_watched = self.watches and model.verdict == "holds" and not distributed
         events = basic_events(model, library) if is_watched else ()
         if model.kind == "liveness" and not distributed:
@@ -455,7 +455,7 @@ class _Runner:
         return ModelResult(
             model=model,
             tlc=tlc,
-            reasons=(*reasons, *map(_vacuity, missed)),
+            reasons=(*reasons, *map(_describe_missed_premise, missed)),
             distributed=distributed,
             missed=missed,
             witnessed=digest if tlc.verdict is TlcVerdict.HOLDS and not missed else None,
@@ -470,7 +470,7 @@ class _Runner:
         Returns TLC's result if it is the expected one. Returns None if the model does not suit a shared JVM, or gave
         any other result. The caller then checks the model in a JVM of its own.
         """
-        if not (self.shares and _can_be_confirmed(model)):
+        if not (self.shares and _suits_shared_jvm(model)):
             return None
         if model.verdict == "holds" and model.recorded not in (None, model_digests([model], library)[model.name]):
             return None  # after an edit the counts usually differ, so the model would have to run twice

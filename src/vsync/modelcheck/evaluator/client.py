@@ -141,12 +141,12 @@ class Evaluator:
             self._process.stdin.flush()
             return pickle.load(self._process.stdout)
         except (EOFError, OSError, ValueError, pickle.UnpicklingError):  # ValueError: another thread has closed it
-            raise self._ended() from None
+            raise self._error_after_exit() from None
         except BaseException:
             self.close()  # otherwise the next request would get the reply to this one
             raise
 
-    def _ended(self) -> EngineError:
+    def _error_after_exit(self) -> EngineError:
         """Cleans up after the child process has died, and returns an error that quotes the end of the child's
         output.
         """

@@ -111,7 +111,7 @@ class Explanation:
         lines = []
         with suppress(_NO_EXPLANATION):
             obstacles = [self._noted] if self._noted and self._noted_passed > self._search.passed else self._searched()
-            lines = [line for each in obstacles for line in self._told(each)]
+            lines = [line for each in obstacles for line in self._describe_obstacle(each)]
         return self._finished(lines or ["TLC's evaluator could not find the condition that is false."], "furthest")
 
     # -- Other reasons
@@ -174,7 +174,7 @@ class Explanation:
         Each value in a condition is annotated with the line of the log that last changed it, if that is known.
         """
         obstacles = []
-        for path in _worth_telling(self._search.path) if self._search.path else ():
+        for path in _paths_to_show(self._search.path) if self._search.path else ():
             [obstacle] = attrs.evolve(self._search, path=path).obstacles()
             parts = {each.source: each for each in path[-1].subexpressions() if each.level == STATE_LEVEL}
             for terms in (obstacle.sides, obstacle.terms) if self._best_history else ():
@@ -198,7 +198,7 @@ class Explanation:
                 return line
         return None
 
-    def _told(self, obstacle: Obstacle) -> Iterator[str]:
+    def _describe_obstacle(self, obstacle: Obstacle) -> Iterator[str]:
         within = [name for name in obstacle.within if name.partition("!")[0] not in GENERATED]
         mentioned = [_text(self._model.values.of(each)) for each in self._mentioned]
         yield from wording.false_condition(msgspec.structs.replace(obstacle, within=within), mentioned)
@@ -216,7 +216,7 @@ class Explanation:
         return [self._model.alphabet.restored(line) for line in lines]
 
 
-def _worth_telling(path: _Path) -> list[_Path]:
+def _paths_to_show(path: _Path) -> list[_Path]:
     """Chooses which formulas to show for a false condition.
 
     `path` leads through the enclosing formulas to the condition.

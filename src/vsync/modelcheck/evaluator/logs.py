@@ -177,7 +177,7 @@ class Logs:
             for state in self.model.next_states(step, position.state):
                 if differences := self._differences(line, position.state, state):
                     differing.append(differences)
-                elif self._arrives(reached, position, state, line, line.kind) is None:
+                elif self._add_position(reached, position, state, line, line.kind) is None:
                     forbidden.append((position.state, state))
         if not reached:
             details = self._why_rejected(line, positions, differing, forbidden) if self._explains else []
@@ -198,10 +198,10 @@ class Logs:
             if len(reached) > STATES_MAX:
                 raise _Stopped(Stop(kind="crowded", index=self._index))
             for state in self.model.next_states(unrecorded, position.state) if unrecorded else ():
-                waiting += self._arrives(reached, position, state, line, ("before", line.kind)) or ()
+                waiting += self._add_position(reached, position, state, line, ("before", line.kind)) or ()
         return list(reached.values())
 
-    def _arrives(
+    def _add_position(
         self, reached: dict[int, _Position], position: _Position, state: Any, line: _Line, kind: Hashable
     ) -> list[_Position] | None:
         """Adds to `reached` the position that results from a step from `position` to `state`.
@@ -215,7 +215,7 @@ class Logs:
             return []
         doubt = position.doubt
         if known_as != position.known_as and (self._is_named or not doubt):
-            objection = self._objection(position.state, state, line, kind)
+            objection = self._check_against_relation(position.state, state, line, kind)
             if objection and objection.kind == "rejected":
                 return None
             doubt = doubt or objection
@@ -224,7 +224,7 @@ class Logs:
         reached[known_as] = _Position(state, known_as, line.number, position, doubt)
         return [reached[known_as]]
 
-    def _objection(self, before: Any, after: Any, line: _Line, kind: Hashable) -> Stop | None:
+    def _check_against_relation(self, before: Any, after: Any, line: _Line, kind: Hashable) -> Stop | None:
         """Checks a step against the next-state relation.
 
         Returns None if the step is allowed, or else a `Stop` that says why not.

@@ -38,7 +38,7 @@ class Stepper:
     def __init__(self, model: Model, relation: str, unrecorded: Sequence[str]) -> None:
         self.model = model
         self._branches = Branches(model, *_relation_of(model, relation))
-        self._kept_ways = Ways(model, self._branches)
+        self._cached_ways = Ways(model, self._branches)
         self._unrecorded = [branch for action in unrecorded for branch in self._branches_to(action, ())]
         self._unrecorded_steps: dict[State, set[State]] = {}
         self._invariants = dict(zip(map(str, model.tool.getInvNames()), model.tool.getInvariants(), strict=True))
@@ -85,14 +85,14 @@ class Stepper:
         can reach from there.
         """
         fitting = (each for each in self.model.initial_states.values() if not self._differences(each, chosen))
-        states = self._with_unrecorded([self._kept(each) for each in fitting])
+        states = self._with_unrecorded([self._store_state(each) for each in fitting])
         return tuple(sorted(states)), self._first_broken(states)
 
     def step(self, states: States, action: str, arguments: Named) -> Step:
         """Takes an action with the given arguments from each of the possible states, and returns all that can
         result.
         """
-        _refuse_crowd(states)
+        _refuse_too_many_states(states)
         given = dict(arguments)
         branches = self._branches.of(action, frozenset(given), True)
         edges = {
@@ -108,7 +108,7 @@ class Stepper:
     def matching(self, states: States, variables: Named) -> States:
         """Returns the given states in which the named variables or definitions have the given values."""
         matching = tuple(each for each in states if not self._differences(self._states[each], variables))
-        _refuse_crowd(matching)
+        _refuse_too_many_states(matching)
         return matching
 
     def offers(self, states: States, action: str, names: tuple[str, ...]) -> tuple[Named, ...]:
@@ -138,7 +138,7 @@ class Stepper:
         """Forgets all stored states except the given ones, to free memory."""
         self._states = {each: self._states[each] for each in states if each in self._states}
         self._unrecorded_steps.clear()
-        self._kept_ways.forget()
+        self._cached_ways.forget()
         self._broken = {each: name for each, name in self._broken.items() if each in self._states}
 
     # -- Explanations, as lines
@@ -178,10 +178,10 @@ class Stepper:
     def _ways(
         self, branches: list[Branch], state: State, given: Mapping[str, Packed], explanation: Explanation | None = None
     ) -> list[Way]:
-        return Walk(self._kept_ways, self._states[state], given, explanation).through(branches)
+        return Walk(self._cached_ways, self._states[state], given, explanation).through(branches)
 
     def _after(self, way: Way, state: State) -> list[State]:
-        return [self._kept(each, state) for each in self.model.next_states(way.action, self._states[state])]
+        return [self._store_state(each, state) for each in self.model.next_states(way.action, self._states[state])]
 
     def _enabled(self, state: State, action: str, names: tuple[str, ...]) -> set[Named]:
         before, packed = self._states[state], self.model.values.packed
@@ -202,10 +202,10 @@ class Stepper:
             new = self._unrecorded_steps[state] - seen
             reached += sorted(new)
             seen |= new
-            _refuse_crowd(reached)
+            _refuse_too_many_states(reached)
         return reached
 
-    def _kept(self, state: Any, before: State = 0) -> State:
+    def _store_state(self, state: Any, before: State = 0) -> State:
         """Stores one of TLC's states, and returns the number that identifies it.
 
         `before` is the previous state's number.
@@ -273,7 +273,7 @@ def _sorted(choices: Iterable[Named]) -> list[Named]:
     return sorted(choices, key=lambda named: [rank(value) for _, value in named])
 
 
-def _refuse_crowd(states: Sequence[State]) -> None:
+def _refuse_too_many_states(states: Sequence[State]) -> None:
     if len(states) > STATES_MAX and count_different(states) > STATES_MAX:
         raise InputError(
             f"the specification can be in more than {STATES_MAX:,} states: give more arguments or variables"

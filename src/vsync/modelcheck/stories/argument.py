@@ -159,7 +159,7 @@ class FormulaArgument:
                     terms = [term for each in body for term in each.terms if not term.text.isidentifier() or term.since]
                     yield self._failure(fact, self._claim(fact), terms)
                 case "definition":
-                    yield from self._demand(fact, facts[place + 1 :], rule)
+                    yield from self._introduce_definition(fact, facts[place + 1 :], rule)
                 case "element":
                     yield from self._element(fact)
                 case "source" if fact.terms:
@@ -232,7 +232,7 @@ class FormulaArgument:
 
     # -- the parts of a formula
 
-    def _demand(self, fact: Fact, later: Sequence[Fact], rule: str) -> Iterator[str]:
+    def _introduce_definition(self, fact: Fact, later: Sequence[Fact], rule: str) -> Iterator[str]:
         """Yields a sentence such as "It requires `Agree(p)`", which introduces a definition within which the formula
         fails.
 

@@ -94,7 +94,7 @@ def from_trace(trace: Path, steps: Mapping[int, int], violated: str, facts: Sequ
         step = max(fact.state + fact.is_about_step for fact in facts)
         candidates = [each for each in violations if steps.get(each.line) == step]
         if any(fact.call and fact.call.module == "Service" for fact in facts):
-            candidates = [each for each in candidates if _stands_for(each.guarantee, names)]
+            candidates = [each for each in candidates if _can_explain(each.guarantee, names)]
         violation = next(iter(candidates), None)
     if violation is None:
         return None
@@ -107,7 +107,7 @@ def from_trace(trace: Path, steps: Mapping[int, int], violated: str, facts: Sequ
     return Conclusion(finding=finding, rule=found.rule, argument=argument, source="trace")
 
 
-def _stands_for(guarantee: str, failing: Collection[str]) -> bool:
+def _can_explain(guarantee: str, failing: Collection[str]) -> bool:
     """Returns whether a violated guarantee of the trace checker can explain a failure in the module Service.
 
     `failing` names the definitions within which the step fails. An ordering guarantee explains only a failure of the

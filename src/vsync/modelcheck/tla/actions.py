@@ -106,7 +106,7 @@ class Actions:
         """
         root = Definition(module=self._root, name="", parameters=(), body=formula, start=0)
         below = self._below(root)
-        self._combinators = self._given_actions([root, *below])
+        self._combinators = self._find_combinators([root, *below])
         self._used.clear()
         return [each for each in below if each not in self._combinators]
 
@@ -118,7 +118,7 @@ class Actions:
         found = list(dict.fromkeys(self.named_in(self._root, formula)))
         return self._without_combinators(found)
 
-    def _given_actions(self, definitions: Sequence[Definition]) -> set[Definition]:
+    def _find_combinators(self, definitions: Sequence[Definition]) -> set[Definition]:
         """Returns the combinators: the operators to which any of `definitions` passes an action as an argument.
 
         An action may be passed directly, or through a parameter of another combinator.

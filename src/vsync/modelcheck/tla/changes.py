@@ -57,7 +57,7 @@ def describe_initial(state: Mapping[str, Any]) -> list[str]:
         if name in histories:
             phrases += [phrase for process in value for phrase in _new_events(process, (), value[process])]
         elif not is_empty(value):
-            phrases.append(f"{name} = {_of_all(value)}")
+            phrases.append(f"{name} = {_describe_compactly(value)}")
     return phrases
 
 
@@ -99,9 +99,9 @@ def _changes(name: str, before: Any, after: Any) -> Iterator[str]:
             else:
                 yield from _changes(f"{name}[{describe(key)}]", before[key], after[key])
     elif isinstance(before, frozenset) and isinstance(after, frozenset) and before and after:
-        yield from _more_and_less(name, _sorted(after - before), _sorted(before - after))
+        yield from _collection_changes(name, _sorted(after - before), _sorted(before - after))
     elif isinstance(before, tuple) and isinstance(after, tuple) and before and after[: len(before)] == before:
-        yield from _more_and_less(name, after[len(before) :], ())
+        yield from _collection_changes(name, after[len(before) :], ())
     else:
         yield f"{name} = {describe(after)}"
 
@@ -115,7 +115,7 @@ def _same_function(before: Any, after: Any) -> bool:
     return both and len({type(value) for value in (*before.values(), *after.values())}) == 1
 
 
-def _more_and_less(name: str, more: Sequence[Any], less: Sequence[Any]) -> Iterator[str]:
+def _collection_changes(name: str, more: Sequence[Any], less: Sequence[Any]) -> Iterator[str]:
     """Yields phrases such as "x gains a" for the elements that are added to a collection and removed from it.
 
     If an added and a removed element have the same description, the phrase says that the collection "updates" that
@@ -217,13 +217,13 @@ def _sorted(values: frozenset[Any]) -> list[Any]:
     return sorted(values, key=describe)
 
 
-def _of_all(value: Any) -> str:
+def _describe_compactly(value: Any) -> str:
     """Returns a short description of a value.
 
     A function with the same result everywhere is described as "x for each".
     """
     if isinstance(value, Function) and len(set(value.values())) == 1 and len(value) > 1:
-        return f"{_of_all(next(iter(value.values()))).removesuffix(' for each')} for each"
+        return f"{_describe_compactly(next(iter(value.values()))).removesuffix(' for each')} for each"
     return describe(value)
 
 

@@ -19,7 +19,7 @@ from vsync.modelcheck.tla.tla_source import Definition, Module, resolve
 TITLE_WORDS_MAX: Final = 4
 """A first sentence of at most this many words is only the title of a formula, such as "Genuine Senders."."""
 
-_MARKS: Final = re.compile(r"\(\*+\)?|\*+\)|\\\*")
+_COMMENT_DELIMITERS: Final = re.compile(r"\(\*+\)?|\*+\)|\\\*")
 _FRAME: Final = re.compile(r"[-=*]{3}|\s{3}\*\)")
 """Matches the decoration of a section heading: a horizontal rule, or the spaces that pad a boxed comment."""
 _ANNOTATION: Final = re.compile(r"\s*(?:\\\*|\(\*)\s*(?:@|[\w ]+ definitions? @model[A-Z]|define statement \*\))")
@@ -59,7 +59,10 @@ def sentences_on(definition: Definition, module: Module, *, with_banner: bool = 
             break
         if not _ANNOTATION.match(line):
             comment.insert(0, line)
-    comment = [_MARKS.sub(" ", line) for line in (comment if with_banner else _without_banner(comment, definition))]
+    comment = [
+        _COMMENT_DELIMITERS.sub(" ", line)
+        for line in (comment if with_banner else _without_banner(comment, definition))
+    ]
     line = module.text[before + 1 :].partition("\n")[0]
     if not comment and "\n" not in definition.body.strip():
         comment = [line.partition("\\*")[2]]
@@ -76,7 +79,7 @@ def _without_banner(comment: list[str], definition: Definition) -> list[str]:
     rest = list(dropwhile(_has_no_words, comment))
     if not rest or not all(map(_has_no_words, rest[1:2])):
         return comment
-    text = _MARKS.sub(" ", rest[0]).strip(" \t-=*")
+    text = _COMMENT_DELIMITERS.sub(" ", rest[0]).strip(" \t-=*")
     is_sentence = text.endswith((".", "?")) or _names_in(text).intersection(definition.parameters)
     is_framed = any(map(_FRAME.search, comment))
     if is_sentence or len(text.split()) > (TITLE_WORDS_MAX if is_framed else 1):
@@ -189,7 +192,7 @@ def meanings_of_variables(module: Module) -> dict[str, str]:
     for name in module.variables:
         declaration = rf"^(?:VARIABLES?)?[ \t]+{name},?[ \t]*(\\\*.*(?:\n[ \t]{{8,}}\\\*(?! @).*)*)"
         if found := re.search(declaration, module.text, re.MULTILINE):
-            meanings[name] = " ".join(_MARKS.sub(" ", found[1]).split())
+            meanings[name] = " ".join(_COMMENT_DELIMITERS.sub(" ", found[1]).split())
     return meanings
 
 

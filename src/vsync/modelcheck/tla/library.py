@@ -71,7 +71,7 @@ def library_jars() -> list[Path]:
 
     Raises InputError if `VSYNC_TLA_LIBRARY` names something that is neither a folder nor a jar.
     """
-    return [place for place in _places(*_settings()) if place.is_file()]
+    return [place for place in _library_paths(*_settings()) if place.is_file()]
 
 
 def is_library(folder: Path) -> bool:
@@ -132,7 +132,7 @@ def _settings() -> tuple[tuple[Path, ...], Path | None]:
 
 
 @cache
-def _places(named: tuple[Path, ...], tools: Path | None) -> tuple[Path, ...]:
+def _library_paths(named: tuple[Path, ...], tools: Path | None) -> tuple[Path, ...]:
     """Returns the folders and jars of the libraries, in the order in which they are searched."""
     for place in named:
         if not place.is_dir() and not zipfile.is_zipfile(place):
@@ -149,7 +149,7 @@ def _copies(named: tuple[Path, ...], tools: Path | None) -> "tuple[tempfile.Temp
 
     The tuple is empty if there are no libraries. The cache holds on to the folder, so it exists until the process ends.
     """
-    places = _places(named, tools)
+    places = _library_paths(named, tools)
     if not places:
         return ()
     taken = {f"{name}.tla" for name in _STANDARD.split()}
