@@ -112,7 +112,9 @@ def convert_checked_toml(directory: Path) -> None:
         return
     new = directory / results.FILE
     if new.exists():
-        raise InputError(f"{FILE} is to become {new}, but that is a file of another program: rename it, and pin again")
+        raise InputError(
+            f"cannot convert {FILE} to {new}, because that is a file of another program: rename it, and pin again"
+        )
     old = [path for path in files_below(directory, FILE) if not results.find_results(path.parent)]
     records = {path: _digests_in(path) for path in old}
     results.create_results(new, {name: digest for digests in records.values() for name, digest in digests.items()})

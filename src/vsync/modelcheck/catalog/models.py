@@ -529,7 +529,10 @@ def random_runs(name: str, table: Mapping[str, Any]) -> RandomRuns | None:
             raise InputError(f"{name}: `{stray[0]}` is for random runs: add `runs`, or remove it")
         return None
     if {"states", "depth"} & table.keys() or table.get("kind") == "liveness":
-        raise InputError(f"{name}: random runs have no counts to pin, and show no liveness: remove `runs` or those")
+        raise InputError(
+            f"{name}: random runs have no counts to pin, and show no liveness: remove `runs`, or else "
+            "remove `states` and `depth` and choose a kind other than liveness"
+        )
     for key, largest in _LARGEST.items():
         if table.get(key, 0) > largest:
             raise InputError(f"{name}: {key} is {table[key]}, but must be at most {largest}")

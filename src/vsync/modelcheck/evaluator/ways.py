@@ -318,7 +318,7 @@ class Walk:
                 ) from None
             raise InputError(
                 f"TLC cannot try each {_pattern(binder, binder.names)} in {elements}: let a rule of the test choose "
-                "it, and tell it with `step`, or replace the set through `constants`"
+                "it, and pass it to `step`, or replace the set through `constants`"
             ) from None
         for index, name in enumerate(names):
             if name in self._given:
