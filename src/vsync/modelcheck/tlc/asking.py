@@ -1,4 +1,4 @@
-"""Puts a question about a module to a process of `embedded`."""
+"""Sends a query about a TLA+ module to a child process from the package `embedded`, which can call TLC's classes."""
 
 import sys
 import threading
@@ -15,7 +15,7 @@ from vsync.modelcheck.tlc.installation import package_file
 from vsync.modelcheck.tlc.jvm import embedding, java_options, same_imports
 
 SECONDS_MAX: Final = 120
-"""How long an answer may take. The verdict is known by then, and should not wait for its description."""
+"""The time limit of a query. An answer only describes a verdict that is already known, and should not delay it long."""
 
 T = TypeVar("T")
 
@@ -23,7 +23,13 @@ T = TypeVar("T")
 def ask_process(
     name: str, question: msgspec.Struct, kind: type[T], module: Path, scratch: Path, stop: threading.Event | None = None
 ) -> T:
-    """Returns the answer of the process `name`, which is of this `kind`. Raises EngineError or OSError."""
+    """Runs a child process that has TLC's classes, sends it `question`, and returns its answer.
+
+    `name` is the module of `embedded` to run, and `kind` is the type of the answer. `module` is the TLA+ module that
+    the question is about. The question and the answer are passed as files in the directory `scratch`.
+
+    Raises EngineError or OSError if the process gives no answer.
+    """
     deadline = time.monotonic() + SECONDS_MAX
     engine = EngineRun(engine="TLC", subject=module.stem, program="Python", deadline=deadline, stop=stop)
     (scratch / QUESTION).write_bytes(msgspec.json.encode(question))

@@ -1,7 +1,10 @@
-"""Says why the constants of a model do not suit its module.
+"""Explains why the constants of a model do not suit its module.
 
-TLC reports only the place of a false ASSUME, so that is quoted. The largest size of a model of any size is no ASSUME,
-because TLC first computes the constant definitions, such as the set of all processes. For a large N that takes minutes.
+TLC reports only the position of a false ASSUME, so this module quotes the formula.
+
+It also limits N, the number of processes, in the models that extend Draws and can be run at any size. An ASSUME would
+come too late for that: TLC first computes the constant definitions, such as the set of all processes, which takes
+minutes for a large N.
 
 Spec: Draws.
 """
@@ -19,15 +22,18 @@ from vsync.modelcheck.tla.tla_source import extended, modules_used
 from vsync.modelcheck.tlc.tlc_output import TlcResult, TlcVerdict
 
 N_MAX: Final = 16
-"""The largest size. To check a view change against Service, TLC lists all subsets of the members."""
+"""The largest N that is allowed. To check a view change against Service, TLC lists all subsets of the members."""
 
 _PLACE: Final = re.compile(r"Assumption line (\d+), col (\d+) to line (\d+), col (\d+) of module (\w+) is false")
 _PROPERTY: Final = re.compile(r'TLCGet\("?(-D[\w.]+)')
-"""How a module asks for a property of Java. A newer TLC finds such an assumption false, and the bundled one fails."""
+"""Matches a read of a Java system property. A newer TLC finds such an assumption false, and the bundled TLC fails."""
 
 
 def refuse_size(root: Path, configuration: Configuration, library: Sequence[Path]) -> None:
-    """Raises InputError if a module extends Draws, and its N is no number, or is too large."""
+    """Raises InputError if the size N of a model is too large, or is not written as a number.
+
+    This applies only if the module `root` extends Draws, the base of the models that can be run at any size.
+    """
     sign, _, size = configuration.constants.get("N", "").partition(" ")
     if sign != "=" or (size.isdecimal() and float(size) <= N_MAX):
         return
@@ -40,7 +46,11 @@ def refuse_size(root: Path, configuration: Configuration, library: Sequence[Path
 def with_quoted_assumption(
     result: TlcResult, root: Path, configuration: Configuration, library: Sequence[Path]
 ) -> TlcResult:
-    """Returns a result whose message has the text of its false assumption, if any, and the constants in that."""
+    """Returns `result` with a clearer message if TLC has found an ASSUME false.
+
+    The new message quotes the formula and the values of its constants. An error about a missing Java system property
+    also gets a clearer message. Any other result is returned unchanged.
+    """
     if result.verdict is TlcVerdict.EVALUATION_ERROR and (remedy := _on_property(result.message)):
         return attrs.evolve(result, message=remedy)
     place = _PLACE.search(result.message) if result.verdict is TlcVerdict.ASSUMPTION else None
@@ -58,7 +68,9 @@ def with_quoted_assumption(
 
 
 def _on_property(text: str) -> str:
-    """Returns what to do if a formula or an error is about a property of Java; or else an empty string."""
+    """Returns advice if a formula or an error message mentions a Java system property, and otherwise an empty
+    string.
+    """
     asked = _PROPERTY.search(text)
     if asked is None:
         return ""

@@ -7,7 +7,10 @@ import re
 
 
 def limit_of_tlc(error: str) -> str:
-    """Returns the cause and the remedy if TLC may have failed on a correct formula; or else an empty string."""
+    """Explains an error message that may be due to a limitation of TLC, and not to a wrong formula.
+
+    Returns the likely cause and a workaround, or an empty string if `error` matches no known limitation.
+    """
     if "StackOverflowError" in error:
         return (
             "Java's stack has overflowed. The likely causes are a recursion without an end, and a \\A over thousands "
@@ -24,9 +27,12 @@ def limit_of_tlc(error: str) -> str:
 
 
 def unassigned_variable(errors: str, last_state: str) -> str | None:
-    """Returns which variable lacks a value, where, and what to do; None if the errors have another cause.
+    """Explains an error of TLC that is caused by a variable without a value.
 
-    `errors` are TLC's error messages, and `last_state` is the last state that it printed, with the line of its action.
+    Returns a message that names the variable, its location and the remedy. Returns None if the error has another cause.
+
+    `errors` has TLC's error messages. `last_state` is the last state that TLC printed, with the line that names its
+    action.
     """
     if "Successor state is not completely specified" in errors and (names := _without_value(last_state)):
         action = re.search(r"<(\w+)\S* line (\d+),.* of module (\w+)>", last_state)

@@ -1,4 +1,4 @@
-"""Finds the cases in which TLC's verdict says less than the configuration suggests, and TLC does not warn."""
+"""Adds warnings for the cases in which TLC has checked less than the configuration suggests, and does not say so."""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -21,7 +21,11 @@ _DRAWING: Final = frozenset({"RandomElement", "RandomSubset", "RandomSetOfSubset
 
 
 def with_caveats(result: TlcResult, module: Path, configuration: Configuration, library: Sequence[Path]) -> TlcResult:
-    """Returns the result of a model, with a warning for each property that is only about the initial states."""
+    """Returns `result` with a warning for each PROPERTY that has no temporal operator.
+
+    TLC checks such a property only in the initial states, so its author probably meant it to be an invariant. A
+    violation or an error is returned unchanged.
+    """
     properties = configuration.listed.properties
     if result.verdict not in (TlcVerdict.HOLDS, TlcVerdict.UNDECIDED) or not properties:
         return result
@@ -37,9 +41,14 @@ def with_caveats(result: TlcResult, module: Path, configuration: Configuration, 
 
 
 def with_draws(result: TlcResult, modules: Sequence[Module], configuration: Configuration) -> TlcResult:
-    """Returns a result that says whether the formulas of its model draw random values. TLC tries only those."""
+    """Returns `result` with a warning if the model uses a random operator, such as RandomElement.
+
+    TLC tries only the values that it happens to draw, so a success does not cover all values. The warning comes with
+    `has_draws=True`. A violation or an error is returned unchanged.
+    """
     drawing = {name for name in _DRAWING if any(name in module.plain for module in modules)}
-    own = [module for module in modules if module.path.stem not in ("TLC", "Randomization")]  # a copy draws too
+    # A copy of these is random too.
+    own = [module for module in modules if module.path.stem not in ("TLC", "Randomization")]
     drawing -= {*configuration.replacements, *(name for module in own for name in module.bodies)}
     if not drawing or result.verdict not in (TlcVerdict.HOLDS, TlcVerdict.UNDECIDED):
         return result
@@ -55,7 +64,12 @@ def with_draws(result: TlcResult, modules: Sequence[Module], configuration: Conf
 
 
 def with_start(runs: TlcResult, start: TlcResult, *, is_random: bool) -> TlcResult:
-    """Returns the result of random runs or a distributed search, with what the check of their start has said."""
+    """Adds the warnings and printed values of `check_start` to the result of the main check.
+
+    Random runs and the distributed mode skip the assumptions, so a separate check of the assumptions and initial states
+    precedes them. `start` is the result of that check, and `runs` is the result of the main check. Random runs also get
+    a warning if none of them has taken a step.
+    """
     warnings = [*start.warnings, *runs.warnings]
     printed_again = set(runs.printed)  # both have computed the initial states
     printed = [value for value in without_reports(start.printed) if value not in printed_again]
@@ -67,7 +81,10 @@ def with_start(runs: TlcResult, start: TlcResult, *, is_random: bool) -> TlcResu
 
 
 def without_constraint_warning(result: TlcResult, configuration: Configuration) -> TlcResult:
-    """Returns a result without TLC's warning about constraints, if the only ones are those that vsync has added."""
+    """Removes TLC's warning about constraints from `result` if the model's own configuration has no constraint.
+
+    In that case, the warning can only be about the constraints that vsync has added.
+    """
     if configuration.constraints or configuration.action_constraints:
         return result
     warnings = (each for each in result.warnings if not each.startswith("Declaring state or action constraints"))
@@ -75,7 +92,7 @@ def without_constraint_warning(result: TlcResult, configuration: Configuration) 
 
 
 def is_temporal(name: str, modules: Mapping[str, Module], replacements: Mapping[str, str]) -> bool:
-    """Whether a definition may use a temporal operator, directly or not."""
+    """Returns whether the definition `name` may use a temporal operator, directly or through other definitions."""
     for body in definitions_behind(name, modules, replacements):
         before_case, _, after_case = body.partition("CASE")
         if _TEMPORAL.search(before_case + _ARM_OF_CASE.sub("", after_case)):

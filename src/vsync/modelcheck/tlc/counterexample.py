@@ -1,12 +1,12 @@
 """Finds the action of each step of a counterexample, and the reason why its formula is violated.
 
-TLC names only the formula in which it found a step, often just `Next`, and of a violation only the invariant. So a
-generated module gives the states back to TLC's evaluator, which `embedded.counterexample_process` asks about the parts
-of these formulas. `vsync.modelcheck.tla.actions` says which of the nested definitions that are true of a step gives it
-its name.
+For a step, TLC often names only `Next`. For a violation, it names only the invariant. To learn more, this module writes
+the states of the counterexample into a generated TLA+ module. `embedded.counterexample_process` then has TLC evaluate
+the subexpressions of those formulas in these states. Several nested definitions may be true of one step, and
+`vsync.modelcheck.tla.actions` says after which of them the step is named.
 
-If an action cannot be found, for example in a module with unusual syntax, its step keeps TLC's name; and if the reason
-cannot be found, there are no facts. Nothing here affects a verdict.
+If an action cannot be found, for example in a module with unusual syntax, the step keeps the name that TLC gave it. If
+the reason for the violation cannot be found, the list of facts is empty. Nothing here affects a verdict.
 """
 
 import re
@@ -32,21 +32,21 @@ from vsync.modelcheck.tlc.reached import WATCH, watching
 from vsync.modelcheck.tlc.tlc_output import TlcResult, TlcVerdict
 
 ARGUMENTS_MAX: Final = 48
-"""The largest length of the arguments of an action; further arguments are left out."""
+"""The largest number of characters for the arguments in an action's label. Further arguments are left out."""
 
 _MODEL_VALUE: Final = re.compile(r'"(?:[^"\\]|\\.)*"|\w+ \|->|\b(?:TRUE|FALSE)\b|\b([^\W\d]\w*)')
 
 
 @attrs.frozen(kw_only=True)
 class Taken:
-    """The action of a step.
+    """The action that one step of a counterexample has taken.
 
     Attributes:
-        label: Its name with its arguments, such as `Forward(p1)`.
-        calls: Its definition, and those of the same name to which it leaves the work. Those of the protocols come
-            first, because one of a model mostly says when the step is allowed.
+        label: The action's name with its arguments, such as `Forward(p1)`.
+        calls: The action's definition, and the definitions of the same name to which it delegates. The definitions in
+            protocol modules come first, because a model's definition mostly just restricts when the step is allowed.
         replaced_by: The name of the definition that the configuration has put in place of the action, if any.
-        chosen_by: The definitions that only dispatch to it.
+        chosen_by: The enclosing definitions that only choose between actions, the outermost first.
     """
 
     label: str
@@ -57,18 +57,18 @@ class Taken:
 
 @attrs.frozen(kw_only=True)
 class Evaluation:
-    """What the formulas of a model say about its counterexample.
+    """The explanation of a counterexample: which action each step takes, and why the formula is violated.
 
     Attributes:
         steps: The action that led to each state after the first.
         back: The action that leads from the last state back to an earlier one, if the run has such a loop.
         facts: Why the violated formula is false.
         modules: The modules of the model.
-        forbidden: The steps that only a planted bug or an edit allows, by the numbers of the states to which they
-            lead. None if there is neither, or if TLC cannot tell.
-        is_of_edit: Whether `forbidden` is about an edit.
-        specifying: The definitions behind the SPECIFICATION or INIT of the model.
-        flaw: Why the run does not show the violation that TLC reports, as a sentence; empty if no reason is known.
+        forbidden: The steps that only a planted bug or the user's edit allows. Each step is given by the number of the
+            state to which it leads. None if there is neither a bug nor an edit, or if TLC cannot determine the steps.
+        is_of_edit: Whether `forbidden` is about an edit, and not about a planted bug.
+        specifying: The definitions that the SPECIFICATION or INIT of the model uses.
+        flaw: A sentence that says why the run does not show the violation that TLC reports. It is normally empty.
     """
 
     steps: tuple[Taken, ...]
@@ -91,10 +91,13 @@ def evaluated(
     correct: Path | None = None,
     unedited: Mapping[str, str] | None = None,
 ) -> Evaluation:
-    """Evaluates the formulas of a model on its counterexample, which `run_tlc` has found with these arguments.
+    """Explains a counterexample: finds the action of each step, and the reason why the formula is violated.
 
-    For a planted bug, `correct` is the configuration without the bug. After an edit, `unedited` has the earlier texts
-    of the edited modules, by their names.
+    `tlc` is the result that `run_tlc` has returned for the same `module`, `config`, `library` and `reaches`.
+
+    Two optional arguments also find the steps that only a planted bug or an edit allows. For a planted bug, `correct`
+    is the configuration without the bug. After an edit, `unedited` maps the name of each edited module to its earlier
+    text.
     """
     modules = modules_used(module, library)
     texts = {name: each.text for name, each in modules.items() if name in PLACEHOLDERS}
@@ -133,7 +136,10 @@ def evaluated(
 
 
 def _flaw(tlc: TlcResult, answer: Answer) -> str:
-    """Returns why a run is no counterexample, if it is none. Under a VIEW, TLC may join the pieces of several runs."""
+    """Returns a sentence that says why TLC's counterexample is not a real one, or an empty string if it seems sound.
+
+    A false counterexample can occur if the configuration has a VIEW, since TLC may then join pieces of several runs.
+    """
     if answer.holds and tlc.verdict.is_about_the_run and tlc.violated:
         return f"{tlc.violated} is true of this run."
     *earlier, back = answer.allowed
@@ -145,7 +151,11 @@ def _flaw(tlc: TlcResult, answer: Answer) -> str:
 
 
 def _forbidden(tlc: TlcResult, with_bug: Answer, ask_without: Callable[[], Answer]) -> tuple[int, ...] | None:
-    """Evaluates the same steps without the bug or the edit, and returns those that are then no longer allowed."""
+    """Returns the steps of a counterexample that only a planted bug or an edit allows.
+
+    `with_bug` says which steps the model allows. `ask_without` evaluates the same steps without the bug or the edit.
+    Each step is given by the number of the state to which it leads. Returns None if the evaluation is inconclusive.
+    """
     try:
         without_bug = ask_without()
     except EngineStopped:
@@ -170,9 +180,10 @@ def _ask(
     library: Sequence[Path],
     reaches: Sequence[str],
 ) -> Answer:
-    """Runs the process that evaluates the formulas. Raises EngineError or OSError if it gives no answer.
+    """Runs the child process that evaluates the model's formulas on the counterexample in `tlc`.
 
-    `texts` take the place of the files of some modules.
+    `texts` maps names of modules to texts that are used instead of their files. Raises EngineError or OSError if the
+    process gives no answer.
     """
     with scratch_directory("vsync-steps-") as scratch:
         for name, text in texts.items():
@@ -192,7 +203,10 @@ def _ask(
 
 
 def _files(root: str, config: Path, tlc: TlcResult) -> Iterator[tuple[str, str]]:
-    """Yields the names and texts of the files of a model whose initial states are those of the counterexample."""
+    """Yields the name and the text of each file of a generated model that passes a counterexample back to TLC.
+
+    The initial states of that model are the states of the counterexample.
+    """
     formula = tlc.violated if tlc.verdict.is_about_the_run else None
     states = [texts_of_state(state.text) for state in tlc.counterexample]
     variables = list(states[0])
@@ -227,13 +241,18 @@ def _files(root: str, config: Path, tlc: TlcResult) -> Iterator[tuple[str, str]]
 
 @attrs.frozen
 class _Chooser:
-    """Chooses one of the nested definitions that are true of a step."""
+    """Chooses the action after which a step is named, among the nested definitions that are true of the step."""
 
     actions: Actions
     modules: Mapping[str, Module]
 
     def taken(self, calls: Sequence[Call], named: Sequence[Definition]) -> Taken | None:
-        """Returns the first action in `named` that is true, or the action within it if it only dispatches."""
+        """Returns the action that a step has taken, or None if no candidate fits the step.
+
+        `calls` are the definitions that are true of the step, and `named` are the candidates. The first true candidate
+        is chosen, and a protocol's action is preferred. If that action only chooses between other actions, the search
+        continues among them.
+        """
         candidates = self._among(calls, named)
         of_protocols = [call for call in candidates if self.actions.is_of_protocols(self._definition(call))]
         for call in of_protocols or candidates:
@@ -252,7 +271,10 @@ class _Chooser:
         return None
 
     def _among(self, calls: Sequence[Call], named: Sequence[Definition]) -> list[Call]:
-        """Returns the calls of the actions in `named`, also from within combinators."""
+        """Returns the `calls` that apply one of the actions in `named`.
+
+        The search also looks inside combinators, which are definitions that take an action as an argument.
+        """
         found = []
         for call in calls:
             definition = self._definition(call)
@@ -265,7 +287,7 @@ class _Chooser:
     def _chain(self, call: Call) -> Iterator[Call]:
         definition = self._definition(call)
         original = self.actions.original(definition)
-        # The comment on a replacement is about the bug. That on the original says which step this is.
+        # The comment on a replacement describes the bug. The comment on the original says which step this is.
         renamed = zip(original.parameters, definition.parameters, strict=True)
         names = call.names | {old: call.names[new] for old, new in renamed if new in call.names}
         yield msgspec.structs.replace(call, module=original.module, name=original.name, names=names)
@@ -278,7 +300,7 @@ class _Chooser:
 
 
 def _given(arguments: Sequence[str]) -> str:
-    """Returns arguments in parentheses, up to the length limit."""
+    """Formats the arguments of an action, as in `(p1, 2)`. Arguments beyond `ARGUMENTS_MAX` characters become `...`."""
     words: list[str] = []
     for argument in map(describe_text, arguments):
         if len(", ".join([*words, argument])) > ARGUMENTS_MAX:

@@ -1,4 +1,4 @@
-"""Runs TLC in its distributed mode: a server keeps the states, and workers compute them, each in its own JVM.
+"""Runs TLC in its distributed mode: a server stores the states, and workers compute them, each in its own JVM.
 
 All of them run on this host, and communicate over 127.0.0.1. With the repairs of the bundled TLC, they listen on no
 other address. The workers start when the server is ready, and end with it.
@@ -55,13 +55,16 @@ WORKERS_MIN: Final = 2
 _READY, _BEHAVIOUR, _SUCCESS = "@!@!@STARTMSG 7000:", "@!@!@STARTMSG 2121:", "@!@!@STARTMSG 2193:"
 _NULL_POINTER: Final = 'because "this.states" is null'
 _ATTEMPTS: Final = 6
-"""About one check in ten of a tiny model meets the null pointer on a busy machine."""
+"""How often a check is tried if TLC fails with a null pointer.
+
+On a busy host, one in ten checks of a tiny model does.
+"""
 _REPORT_MS: Final = 500
 """How often the server checks whether it is done."""
 
 
 def can_be_distributed(config: Path) -> bool:
-    """Whether the distributed mode can check everything that this configuration lists."""
+    """Returns whether TLC's distributed mode can check all the formulas that this configuration lists."""
     return not Configuration.read(config).sections.keys() & {"PROPERTIES", *AT_THE_END}
 
 
@@ -78,10 +81,13 @@ def run_distributed(
     brief: bool = False,
     cache: bool = False,
 ) -> TlcResult:
-    """Checks `module` under `config` with a server and `workers` workers, and returns TLC's verdict.
+    """Checks `module` under `config` in TLC's distributed mode, and returns TLC's verdict.
 
-    Arguments and errors: as for `run_tlc`; `heap_mb` is for each JVM. Also raises EngineError if the ordinary mode does
-    not find the same violation.
+    This starts a server and `workers` workers, each in a JVM with a heap of `heap_mb`. The other arguments and the
+    errors are those of `run_tlc`.
+
+    The distributed mode does not name a violated invariant, so after a violation the model is checked again in the
+    ordinary mode. Raises EngineError if that check finds that the model holds.
     """
     assert can_be_distributed(config), "temporal properties would not be checked"
     run = TlcRun(
@@ -129,7 +135,7 @@ def run_distributed(
 
 
 class _Cluster:
-    """The server and its workers for one model."""
+    """The server and the workers of TLC's distributed mode, for the check of one model."""
 
     def __init__(
         self, run: TlcRun, scratch: Path, workers: int, on_progress: Callable[[Progress], None] | None
@@ -184,7 +190,11 @@ class _Cluster:
         return run_class(worker, directory, (WORKER, ADDRESS), properties=self.properties, distributed=True)
 
     def _check_workers(self) -> None:
-        """Raise EngineError if a worker had ended before this output of the server, and that has no verdict."""
+        """Raise EngineError if a worker of TLC has ended before the work was done.
+
+        The server rejects workers that arrive after its verdict, and their end is no error. So a worker's end is only
+        noted at first. The next call raises the error, unless the server has printed its verdict in the meantime.
+        """
         if self.lost is not None and not self.decided:
             raise EngineError(
                 not_understood("a worker of TLC", self.lost.result(), "it ended before the work was done")

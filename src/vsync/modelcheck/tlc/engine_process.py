@@ -1,8 +1,8 @@
-"""Runs a checking engine as a separate process, which leaves no process or file behind.
+"""Runs a checking engine, such as TLC, as a separate process that leaves no process or file behind.
 
-The process has its own session (on Windows, its own process group), so that its child processes end with it. That holds
-whether the run ends by itself, by a time limit, by `stop`, by Ctrl-C or by SIGTERM. After SIGKILL, a reaper ends it.
-Its output is read while it runs.
+The process has its own POSIX session (on Windows, its own process group), so that its children can be killed with it.
+That happens whether the run ends by itself, by a time limit, by `stop`, by Ctrl-C or by SIGTERM. If vsync gets SIGKILL,
+a small watchdog process, the `Reaper`, ends the engine. The engine's output is read while it runs.
 """
 
 import contextlib
@@ -29,11 +29,15 @@ POLL_SECONDS = 0.1
 
 @attrs.frozen(kw_only=True)
 class EngineRun:
-    """One run of an engine: its name, the module to check, and the time limit.
+    """Describes one run of a checking engine, such as TLC, and says when that run has to end.
 
-    `program` is the kind of program, such as "a Java runtime". `deadline` is a time of `time.monotonic`, in seconds.
-    Setting `stop` from another thread ends the run. `on_usage` gets the processor seconds of a run that has ended by
-    itself, if the system reports them.
+    Attributes:
+        engine: The engine's name, for error messages.
+        subject: What is checked, usually the name of a module.
+        program: The kind of program that is started, such as "a Java runtime".
+        deadline: The time limit, as a value of `time.monotonic`.
+        stop: An event that another thread can set to end the run.
+        on_usage: Is called with the processor seconds of a run that has ended by itself, if the system reports them.
     """
 
     engine: str
@@ -44,7 +48,7 @@ class EngineRun:
     on_usage: Callable[[float], None] = lambda _: None
 
     def raise_if_due(self) -> None:
-        """Raises EngineStopped or EngineTimeout if the run has to end."""
+        """Raises EngineStopped if `stop` is set, or EngineTimeout if the deadline has passed."""
         if self.stop is not None and self.stop.is_set():
             raise EngineStopped(f"{self.engine} was stopped while it checked {self.subject}")
         if self.deadline is not None and time.monotonic() > self.deadline:
@@ -56,7 +60,7 @@ class EngineRun:
 
 @contextlib.contextmanager
 def scratch_directory(prefix: str) -> Iterator[Path]:
-    """Gives a fresh directory, and always removes it. Raises EngineError if none can be made."""
+    """Provides a new temporary directory, and removes it afterwards. Raises EngineError if none can be created."""
     with disk_needed():
         directory = tempfile.TemporaryDirectory(prefix=prefix, ignore_cleanup_errors=True)
     with directory as name:
@@ -144,7 +148,10 @@ def _start(
 
 
 def _wait(process: "subprocess.Popen[bytes]", run: EngineRun, stdout: Path, read: Callable[[str], None]) -> int:
-    """Reads the output until the process ends. Raises EngineTimeout or EngineStopped as soon as one is due."""
+    """Passes the output of `process` to `read` until the process ends, and returns the exit code.
+
+    Raises EngineTimeout if the deadline of `run` passes, and EngineStopped if `run` is stopped.
+    """
     with stdout.open("rb") as output:
         rest = b""
         while True:
@@ -158,7 +165,10 @@ def _wait(process: "subprocess.Popen[bytes]", run: EngineRun, stdout: Path, read
 
 
 def _poll(process: "subprocess.Popen[bytes]", run: EngineRun) -> int | None:
-    """Returns the exit code if the process has ended, and reports the processor time, which `Popen.poll` discards."""
+    """Returns the exit code of `process`, or None if it is still running.
+
+    Unlike `Popen.poll`, this also reports the processor time of an ended process, to `run.on_usage`.
+    """
     if not hasattr(os, "wait4"):
         return process.poll()
     try:

@@ -1,6 +1,6 @@
-"""What the processes of `embedded` are asked about a counterexample or a trace, and what they find out, as JSON.
+"""Defines the queries that the child processes of `embedded` receive, and their answers. Both are sent as JSON.
 
-Values are in TLC's notation. States are numbered from 1, and step n is the one that leads to state n.
+Values are in TLC's notation. States are numbered from 1, and step n is the step that leads to state n.
 """
 
 from typing import Final, Literal
@@ -14,12 +14,13 @@ ANSWER: Final = "answer.json"
 
 
 class Question(msgspec.Struct, frozen=True, kw_only=True):
-    """What the process is asked.
+    """Asks `embedded.counterexample_process` to explain a counterexample, whose states are in a generated module.
 
     Attributes:
-        root: The name of the module that TLC has searched: that of the model, or one that watches it.
-        folders: Where the modules are. The first has the generated ones.
-        loops_to: The state that follows the last one. For a finite run that is the last one itself.
+        root: The name of the module that TLC has checked. That is the model's module, or the generated module that
+            extends it to report which cases are reached.
+        folders: The folders with the modules. The first folder has the generated modules.
+        loops_to: The number of the state that follows the last state. For a finite run, it is the last state itself.
         is_invariant: Whether the violated formula is about the last state, and not about the whole run.
     """
 
@@ -30,9 +31,14 @@ class Question(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Call(msgspec.Struct, kw_only=True):
-    """A definition that is true of a step, with the true definitions that it uses.
+    """A use of a TLA+ definition with particular arguments, such as the action `Forward(p1)` in one step.
 
-    `names` has the values of its parameters, and of the variables that its own quantifiers bind.
+    Attributes:
+        module: The module that has the definition.
+        name: The definition's name.
+        arguments: The values of the arguments.
+        names: The values of the parameters, and of the variables that the definition's own quantifiers bind.
+        within: The calls in the definition's body that make it true of the step.
     """
 
     module: str
@@ -43,7 +49,10 @@ class Call(msgspec.Struct, kw_only=True):
 
 
 class Term(msgspec.Struct, frozen=True, kw_only=True):
-    """An expression and its value. If it had another value earlier in the run, `since` is the step that changed it."""
+    """The text of a TLA+ expression, and its value in one state of a run.
+
+    `since` is the number of the step that last changed the value. It is None if no such step is known.
+    """
 
     text: str
     value: str
@@ -51,30 +60,29 @@ class Term(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Fact(msgspec.Struct, frozen=True, kw_only=True):
-    """One part of the reason why a formula is false.
+    """One part of the explanation of why a formula is false in a counterexample.
 
     Attributes:
-        role: What the part contributes.
-
-            - "definition": the formula fails within the definition `text`;
-            - "element": it fails for `terms`, which are elements of the set `text`;
-            - "source": the set `text` is computed from `terms`;
-            - "premise": `text` is a condition under which the formula demands something;
-            - "never": `text` should become true in `state` or later, and does not;
-            - "failure": `text` has the wrong truth value;
-            - "action": the step is the action `call`; or, if that is false, comes closest to it, and `terms` are what
-              the action reads;
-            - "change": the step changes the variable `text` from the first of `terms` to the second;
-            - "effect": it gives `text` the first of `terms`, but the action demands the second;
-            - "empty": the action has to choose an element of the set `text`, which has none.
-        text: A part of the formula, with the values of simple variables filled in.
-        module: The module that has this text.
-        truth: Its truth value.
-        state: The state in which it is evaluated.
-        is_about_step: Whether it is about the step from that state to the next.
-        terms: The values of its operands.
-        call: The definition that `text` applies, if it applies one.
-        size: For a definition, how many of the facts after it are about its body.
+        role: The kind of fact, which decides what the other fields mean:
+            - "definition": the formula fails within the definition `text`.
+            - "element": the formula fails for `terms`, which are elements of the set `text`.
+            - "source": the set `text` is computed from `terms`.
+            - "premise": `text` is a condition under which the formula demands something.
+            - "never": `text` should become true in `state` or later, and does not.
+            - "failure": `text` has the wrong truth value.
+            - "action": the step is the action `call`. If `truth` is false, the step only comes closest to that action,
+              and `terms` are the values that the action reads.
+            - "change": the step changes the variable `text` from the first of `terms` to the second.
+            - "effect": the step sets the variable `text` to the first of `terms`, but the action demands the second.
+            - "empty": the action has to choose an element of the set `text`, which is empty.
+        text: A subexpression of the formula, with the values of simple variables filled in.
+        module: The module that contains the subexpression.
+        truth: The truth value of the subexpression.
+        state: The number of the state in which the subexpression is evaluated.
+        is_about_step: Whether the subexpression is about the step from that state to the next.
+        terms: The values of the subexpression's operands.
+        call: The definition that `text` applies, if any.
+        size: For a "definition", how many of the following facts are about the definition's body.
     """
 
     role: Literal[
@@ -91,10 +99,13 @@ class Fact(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Answer(msgspec.Struct, frozen=True, kw_only=True):
-    """For each state, the outermost definitions that are true of the step from it; and why the formula is false.
+    """What `embedded.counterexample_process` has found out about a counterexample.
 
-    `allowed` says for each step whether the next-state relation is true of it; None if TLC cannot tell. `holds` says
-    that the formula is true of the run after all.
+    Attributes:
+        steps: For each state, the outermost definitions that are true of the step that leaves the state.
+        facts: Why the violated formula is false.
+        allowed: For each step, whether the next-state relation allows it, or None if TLC cannot evaluate that.
+        holds: Whether the formula that TLC called violated is in fact true of the run.
     """
 
     steps: list[list[Call]]
@@ -104,14 +115,16 @@ class Answer(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class TraceNames(msgspec.Struct, frozen=True, kw_only=True):
-    """What some parts of a Trace module are called. The defaults are those of the bundled ones.
+    """The names of some definitions and variables in a trace module, the TLA+ module that replays recorded traces.
+
+    The defaults are the names in vsync's own trace modules.
 
     Attributes:
-        next: The action that takes a line.
+        next: The action that replays one line of a trace.
         trace: The variable with the number of the trace.
-        differing: The definition that picks the variables which differ from the recorded ones.
-        broken: The definition that picks the false invariants.
-        line: The parameter that stands for a line.
+        differing: The definition that selects the variables which differ from their recorded values.
+        broken: The definition that selects the false invariants.
+        line: The parameter that stands for a line of the trace.
     """
 
     next: str = "TraceNext"
@@ -122,33 +135,37 @@ class TraceNames(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class StuckTraces(msgspec.Struct, kw_only=True):
-    """Traces that TLC has rejected: the `root` module in the first of the `folders`, and its `counter` of lines."""
+    """Asks `embedded.obstacles_process` why TLC cannot replay some recorded traces to their ends.
+
+    `root` names the module that replays the traces, and is in the first of the `folders`. `counter` names the TLA+
+    variable that counts the replayed lines.
+    """
 
     root: str
     folders: list[str]
     counter: str
-    variables: tuple[str, ...] = ()  # those whose values the obstacles should have
+    variables: tuple[str, ...] = ()  # the TLA+ variables whose values are wanted in `Obstacle.state`
 
 
 class Obstacle(msgspec.Struct, kw_only=True):
-    """A false condition that keeps the specification from taking a recorded step.
+    """A false condition that prevents the specification from taking a recorded step.
 
     Attributes:
-        variable: The variable that it compares with its recorded value, if it does.
-        text: The condition.
-        module: The module in which it stands.
-        line: Its line there.
-        within: The definitions that lead to it, such as `Flush!Forward`, the outermost first.
-        sides: The two sides, if it is an equation.
-        terms: Other values on which it depends.
-        bound: The variables of the quantifiers around it, the outermost first.
-        state: The variables that were asked for, before the step.
+        variable: The variable that the condition compares with its recorded value, or an empty string.
+        text: The text of the condition.
+        module: The module that contains the condition.
+        line: The condition's line in that module.
+        within: The nested definitions that contain the condition, such as `Flush!Forward`, the outermost first.
+        sides: The two sides, if the condition is an equation.
+        terms: Other values on which the condition depends.
+        bound: The variables of the enclosing quantifiers, the outermost first.
+        state: The values of `StuckTraces.variables` before the step.
         operator: The outermost operator of the condition, as the parser calls it.
-        operands: Its operands; of a quantifier, the sets.
+        operands: The operands of that operator. For a quantifier, they are the sets over which it ranges.
         names: The values of the parameters in the condition, and of their fields, such as `e.p`.
         entered: The definitions of `within`, each with the values of its parameters.
-        used: The definitions that the condition applies. Each has the name and the module of the place that does so.
-        before: The value of the first of the `sides` before the step, if it is a `variable`.
+        used: The definitions that the condition applies. The name and the module of each are those at the call site.
+        before: If `variable` is set, the value that the first of the `sides` had before the step.
     """
 
     variable: str
@@ -169,7 +186,11 @@ class Obstacle(msgspec.Struct, kw_only=True):
 
 
 class Algorithm(msgspec.Struct, frozen=True, kw_only=True):
-    """The `lines` of a module without tabs, and the place after its `--algorithm` or `--fair`, counted from 0."""
+    """A PlusCal algorithm whose checksums `embedded.pluscal_process` is asked to compute.
+
+    `lines` is the text of the whole module, with tabs expanded. `line` and `column` give the position just after
+    `--algorithm` or `--fair`, counted from 0.
+    """
 
     lines: list[str]
     line: int

@@ -50,7 +50,10 @@ def find_jar() -> Path:
 
 
 def jvm_library(java: Path) -> str:
-    """Returns the library that JPype loads in place of this Java executable; empty if there is none."""
+    """Returns the path of the JVM's shared library that belongs to this Java executable, or an empty string.
+
+    JPype loads that library to run Java inside a Python process.
+    """
     found = java.resolve().parent.parent.glob("*/server/*jvm.*")
     return next((str(path) for path in found if path.suffix in (".so", ".dylib", ".dll")), "")
 
@@ -76,7 +79,10 @@ def _read_tlc_class(jar: Path, *_version: int) -> bytes:
 
 
 def tlc_class(jar: Path, remedy: str) -> bytes:
-    """Returns the class file of TLC's entry point, which contains the names of its options."""
+    """Returns the class file of TLC's main class, in which a caller can look for the names of options that TLC has.
+
+    Raises EngineError if `jar` does not contain TLC. The error's message ends with `remedy`.
+    """
     try:
         return _read_tlc_class(jar.absolute(), (status := jar.stat()).st_mtime_ns, status.st_size)
     except (OSError, zipfile.BadZipFile, KeyError) as error:

@@ -5,9 +5,9 @@
   states and report success (tlaplus issue 798). Without a cache, a recursive operator can take exponential time.
 - `brief` runs set the JVM up for a quick start. That more than halves the time of a run of a few seconds, but would
   double that of a long one.
-- `frugal` runs have few states. They use the collector that needs the least memory and processor time.
+- `frugal` runs have few states. They use the garbage collector that needs the least memory and processor time.
 - Java runs without its flight recorder, which nobody reads here, and which takes a third of the time of a start. The
-  bundled TLC has a repair for that, since the option for other jars would turn off the archive of `startup`.
+  bundled TLC has a repair for that, since the option for other jars would disable `startup.archive`.
 - The JVM ends at the first OutOfMemoryError: otherwise, TLC may catch it in a side thread and report success.
 - `JAVA_TOOL_OPTIONS` and similar variables are not passed on, as they would override these settings.
 """
@@ -48,7 +48,11 @@ _FRUGAL_OPTIONS = (
 
 
 def java_options(jar: Path, heap_mb: int, *, brief: bool, frugal: bool = False, cache: bool = False) -> list[str]:
-    """Returns the options of a JVM for this jar. `cache` leaves TLC's own cache on, where no repair replaces it."""
+    """Returns the command-line options of a JVM that runs TLC from `jar`.
+
+    `brief` tunes the JVM for a short run, and `frugal` for a run with few states. `cache` leaves TLC's own cache of
+    computed values on. The bundled TLC ignores `cache`, because a repair replaces that cache.
+    """
     options = [f"-Xmx{heap_mb}m", "-Xss8m", "-XX:+ExitOnOutOfMemoryError", *_START_OPTIONS]
     if brief:
         options += _BRIEF_OPTIONS
@@ -64,7 +68,10 @@ def java_options(jar: Path, heap_mb: int, *, brief: bool, frugal: bool = False, 
 
 
 def without_flight_recorder(java: Path) -> tuple[str, ...]:
-    """Returns the option that leaves the flight recorder out, if this Java has all modules that TLC may need."""
+    """Returns the option that starts Java without its flight recorder, a profiler that slows down the start.
+
+    The option limits Java to `MODULES`. The result is empty unless this Java is known to have all those modules.
+    """
     try:
         release = (java.resolve().parent.parent / "release").read_text(encoding="utf-8", errors="replace")
     except OSError:  # for instance a script that starts Java
@@ -74,17 +81,26 @@ def without_flight_recorder(java: Path) -> tuple[str, ...]:
 
 
 def prepare_start(stop: threading.Event | None = None) -> None:
-    """Makes what lets later JVMs start sooner, if that is due. Call it before a time limit begins to run."""
+    """Builds Java's archive of TLC's classes, which lets later JVMs start faster, if the archive is missing and due.
+
+    That can take seconds, so call this before a time limit begins to run.
+    """
     java, jar = find_java(), find_jar()
     prepare_archive(java, jar, java_options(jar, 256, brief=True), stop)
 
 
 def embedding(jar: Path, scratch: Path, options: Sequence[str]) -> list[str]:
-    """Returns the arguments of `embedded.start.start_jvm`: the JVM's library, the class path, and all options."""
+    """Returns the arguments with which a child process calls `embedded.start.start_jvm`, to run TLC inside Python.
+
+    They are the JVM's shared library, the class path, and the JVM's options, which include `options`.
+    """
     java, classes = find_java(), class_path(jar, scratch)
     return [jvm_library(java), classes, *options, *archive_options(java, jar, scratch), f"-Djava.io.tmpdir={scratch}"]
 
 
 def same_imports() -> dict[str, str]:
-    """Returns the variables with which a Python in another folder finds this copy of vsync, even if not installed."""
+    """Returns the environment variables with which a child Python process imports the same copy of vsync as this one.
+
+    That also works if the child runs in another folder, and vsync is not installed.
+    """
     return {"PYTHONPATH": os.pathsep.join(map(os.path.abspath, sys.path))}

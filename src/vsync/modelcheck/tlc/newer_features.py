@@ -1,6 +1,7 @@
-"""Tells the bundled TLC from a newer one. Lets it check files that were written for that, or says why it cannot.
+"""Handles the differences between the bundled TLC and newer versions.
 
-It would take a keyword that it does not know, such as CHECK_DEADLOCK, for the name of one more invariant.
+A file that was written for a newer TLC is adapted where possible. Otherwise the user learns why it cannot be checked.
+Without that, the bundled TLC would take an unknown keyword, such as CHECK_DEADLOCK, for the name of an invariant.
 """
 
 import os
@@ -17,14 +18,17 @@ from vsync.modelcheck.tlc.repairs.class_path import is_repaired
 
 _NEWER_TLC: Final = f"The bundled TLC is version 2.15, of January 2020. For a newer one, {NEWER_TLC}."
 AT_THE_END: Final = ("POSTCONDITION", "POSTCONDITIONS", "_POSSIBLE")
-"""The sections with formulas that TLC evaluates once, about its whole search."""
+"""The sections of a configuration whose formulas TLC evaluates once, at the end of its search."""
 _SECTIONS: Final = (*AT_THE_END, "_PERIODIC", "_RL_REWARD")
 
 
 def for_tlc(configuration: str) -> str:
-    """Returns the text of a configuration as TLC gets it. Raises InputError if TLC cannot check a section.
+    """Returns the text of a configuration without the sections CHECK_DEADLOCK and ALIAS, ready to be given to TLC.
 
-    An option of TLC stands for CHECK_DEADLOCK. ALIAS only changes how states are printed, and a story needs them whole.
+    vsync passes CHECK_DEADLOCK as a command-line option instead. ALIAS only changes how states are printed, and vsync
+    needs whole states to explain a counterexample.
+
+    Raises InputError if the bundled TLC is in use, and is too old for one of the sections.
     """
     for section in Configuration.parse(configuration).sections:
         if section in _SECTIONS and is_bundled():
@@ -33,7 +37,10 @@ def for_tlc(configuration: str) -> str:
 
 
 def advice_on(failure: str, modules: Collection[Module]) -> str:
-    """Returns what to do if TLC's output of a failed run may be due to its age, after a space; else nothing."""
+    """Returns advice to try a newer TLC if the error output `failure` may be due to the age of the bundled TLC.
+
+    The advice begins with a space, so that it can be appended to a message. Without advice, the result is empty.
+    """
     newer = f" {_NEWER_TLC}" if is_bundled() else ""
     if newer and "Lexical error" in failure and not all(module.plain.isascii() for module in modules):
         return f" Unicode symbols need a newer TLC.{newer}"
@@ -46,7 +53,10 @@ def advice_on(failure: str, modules: Collection[Module]) -> str:
 
 
 def name_of_tlc(version: str) -> str:
-    """Returns the words for the TLC in use, which has introduced itself with this line."""
+    """Returns a description of the TLC in use, such as "the bundled TLC 2.15, with vsync's repairs".
+
+    `version` is the line in which TLC has printed its version.
+    """
     name = " ".join(["TLC", *re.findall(r"Version (\S+)", version)])
     repairs = ", with vsync's repairs" if is_repaired(find_jar()) else ""
     if is_bundled():

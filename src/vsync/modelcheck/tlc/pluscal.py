@@ -34,7 +34,7 @@ def _is_stale(module: Module) -> bool:
     stated, beginning = _CHECKSUM.search(text), _BEGINNING.search(text)
     if stated is None or beginning is None:
         return False
-    # Other modules are checked sooner without these.
+    # These imports are late, so that they do not slow down the check of a module without PlusCal.
     from vsync.modelcheck.tlc.asking import ask_process
     from vsync.modelcheck.tlc.facts import Algorithm
 

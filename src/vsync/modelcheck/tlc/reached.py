@@ -1,19 +1,22 @@
-"""Watches whether a run of TLC reaches the cases that a model is meant to cover.
+"""Finds out whether TLC reaches the cases that a model is meant to cover.
 
 A model that holds proves little if nothing happens in it. So `models.toml` lists, for each model, formulas that say
-"this never happens", and the run must reach a state or a step in which each is false. TLC would stop there if they were
-invariants. Instead, it runs a module that extends the model, and prints the name of each formula when it is first
-false.
+"this never happens", and TLC must reach a state or a step in which each is false. If the formulas were invariants, TLC
+would stop there. Instead, TLC runs a generated module that extends the model, and that has a *watch* for each formula.
+A watch is always true, but prints the formula's name when the formula is first false.
 
-A name that ends with `Inv` is a formula about a state, one that ends with `Step` about a step. They are defined in the
-module of the model, in one that it extends, or in one that extends these and whose name ends with `_Reached`.
+A name that ends with `Inv` is a formula about a state, and a name that ends with `Step` is about a step. The formula is
+defined in the model's module, in a module that the model extends, or in a companion module whose name ends with
+`_Reached`.
 
-A case counts only within the model's constraints, since TLC explores nothing after a state or step that breaks one.
-TLC does evaluate invariants there, so the watch of a state repeats the constraints. It evaluates the action constraints
-in their order until one is false, and only if the constraints hold, so the watch of a step just has to come last.
+A case counts only within the model's constraints, since TLC explores nothing after a state or step that breaks a
+constraint. TLC still evaluates invariants in such a state, so the watch of a state repeats the constraints. The watch
+of a step just has to be the last action constraint. TLC evaluates action constraints only if the state constraints
+hold, and stops at the first false one.
 
-The premises of the model's guarantees are watched in the same way. TLC orders strings by their first mention, and that
-order decides each CHOOSE and each random run. So their formulas stand in a module that is parsed last, as an instance.
+The premises of the model's guarantees are watched in the same way. Their formulas are in a module that is parsed last,
+as an instance. The reason is that TLC orders strings by their first mention, and that order decides each CHOOSE and
+each random run.
 
 Spec: the modules `MC..._Reached`, and `spec/checks/premises/`.
 """
@@ -29,27 +32,30 @@ from vsync.modelcheck.tla.tla_source import modules_used, read_module, resolve
 from vsync.modelcheck.tlc import assertions
 
 WATCH: Final = "VsyncWatches"
-"""The name of the module that TLC runs."""
+"""The name of the generated module that extends the model with watches. TLC runs it instead of the model's module."""
 
 NO_STATE: Final = "VsyncNoState"
-"""A constraint in that module which no state satisfies. With it, TLC ends when it has checked the initial states."""
+"""The name of a constraint that no state satisfies. With this constraint, TLC checks only the initial states."""
 
 NO_FAIR_RUN: Final = "VsyncNoFairRun"
-"""A property in that module which no run satisfies. So it holds only of a model without any fair run."""
+"""The name of a property that no run satisfies. So the property holds only if the model has no fair run at all."""
 
 HISTORY_PREMISES: Final = "HistoryPremises"
-"""A module that the formulas of premises can use under this name."""
+"""The name of a module of helpers, which the formulas of premises can use as an instance of the same name."""
 
 _SECTIONS: Final = {"Inv": "INVARIANT", "Step": "ACTION_CONSTRAINT"}
 _PREFIX: Final = "vsync: reached "
 _AT_START: Final = " at the start"
 FIRST_REGISTER: Final = 20_001
-"""Each watch has a register of TLCSet. The low numbers are left to the model."""
+"""The first of the TLCSet registers in which the watches note that they have reported. Lower ones are the model's."""
 
 
 @attrs.frozen(kw_only=True)
 class Premise:
-    """A situation without which some guarantees hold trivially. The formula is about a step if it has a prime."""
+    """A situation that a model must reach, because some guarantees would hold trivially without it.
+
+    `formula` describes the situation in TLA+. It is about a step if it has a prime, and otherwise about a state.
+    """
 
     name: str
     formula: str
@@ -57,12 +63,15 @@ class Premise:
 
     @property
     def label(self) -> str:
-        """The name of the formula that says "this never happens"."""
+        """The name of the generated TLA+ definition that negates the premise, and so says "this never happens"."""
         return f"VsyncNever{self.name}" + ("Step" if "'" in self.formula else "Inv")
 
 
 def kind_of(name: str) -> str | None:
-    """Returns the section of a configuration for this formula; None if its name has neither ending."""
+    """Returns the section of a configuration in which the formula `name` is watched.
+
+    That is INVARIANT for a name that ends with `Inv`, ACTION_CONSTRAINT for `Step`, and None for any other name.
+    """
     return next((section for ending, section in _SECTIONS.items() if name.endswith(ending)), None)
 
 
@@ -75,12 +84,17 @@ def watching(
     premises: Sequence[Premise] = (),
     configuration: Configuration | None = None,
 ) -> tuple[str, str]:
-    """Returns the text of a module that watches these formulas in `module`, and what its configuration needs for that.
+    """Generates a module that extends `module`, and prints a report when one of the given formulas becomes false.
 
-    `library` names further directories of modules. Without `once`, a formula is reported again in each random run:
-    the workers of TLC's simulation mode do not see what an ASSUME puts into the registers that remember a report, so
-    these are cleared when a run starts. Then, or with `premises`, the module needs those of `premise_modules`.
-    `configuration` has the constraints of the model.
+    Returns the text of that module, and the lines to add to the model's configuration. `reaches` names the formulas,
+    and each of the `premises` adds another. `library` has further directories of modules. `configuration` supplies the
+    model's constraints, outside which no case counts.
+
+    Normally each formula is reported once. For random runs, pass `once=False`, which reports a formula again in each
+    run. The workers of the simulation mode do not see how an ASSUME initializes the registers that remember a report,
+    so the registers are cleared at the start of each run.
+
+    With `once=False` or with `premises`, the module also needs the modules from `premise_modules`.
     """
     extended = [path.stem for path in watched_modules(module, reaches, library)]
     if premises or not once:
@@ -109,7 +123,10 @@ def watching(
 def _within_constraints(
     section: str | None, formula: str, configuration: Configuration | None
 ) -> tuple[str | None, str]:
-    """Returns the section and the formula of a watch that ignores what the constraints exclude."""
+    """Adapts a watched formula, so that a state outside the model's constraints does not count as reaching its case.
+
+    Returns the section of the configuration in which to list the watch, and the adapted formula.
+    """
     if section != "INVARIANT" or configuration is None:
         return section, formula
     if configuration.action_constraints:  # an invariant cannot tell by which step its state was reached
@@ -118,7 +135,7 @@ def _within_constraints(
 
 
 def premise_modules(module: Path, premises: Sequence[Premise]) -> dict[str, str]:
-    """Returns the texts of the modules with the formulas of some premises, by name."""
+    """Generates the TLA+ modules that define the formulas of `premises`, and returns their texts by module name."""
     needs_histories = any(f"{HISTORY_PREMISES}!" in each.formula for each in premises)
     units = [f"{HISTORY_PREMISES} == INSTANCE {HISTORY_PREMISES}"] * needs_histories
     # without a parameter, TLC would evaluate it only once; and the model need not have the operators of Naturals
@@ -129,34 +146,42 @@ def premise_modules(module: Path, premises: Sequence[Premise]) -> dict[str, str]
 
 
 def watched_modules(module: Path, reaches: Sequence[str], library: Sequence[Path]) -> tuple[Path, ...]:
-    """Returns the module of a model, and those that define the formulas which it has to reach."""
+    """Returns the model's `module`, followed by any other modules that define the formulas named in `reaches`."""
     return tuple(dict.fromkeys([module, *(_defining(name, module, (module.parent, *library)) for name in reaches)]))
 
 
 def reached_in(printed: Sequence[str]) -> Iterator[str]:
-    """Yields the formulas that a run has reported as false somewhere."""
+    """Yields the name of each watched formula that TLC has reported as false, which means that its case was reached.
+
+    `printed` has the values that TLC printed during the check.
+    """
     for value in printed:
         if value.strip('"').startswith(_PREFIX):
             yield value.strip('"').removeprefix(_PREFIX).removesuffix(_AT_START)
 
 
 def without_reports(printed: Sequence[str]) -> list[str]:
-    """Returns the values that the model itself has printed."""
+    """Returns the values in `printed` that come from the model itself, and not from vsync's reports of reached
+    cases.
+    """
     return [value for value in printed if not value.strip('"').startswith(_PREFIX)]
 
 
 def runs_reaching(name: str, printed: Sequence[str]) -> int:
-    """Returns in how many random runs a formula was false, at least.
+    """Returns a lower bound on the number of random runs in which the watched formula `name` was false.
 
-    Reports from the start of a run do not count. The registers are cleared there, so one run may report many times.
+    `printed` has the values that TLC printed. Reports from the first states of a run do not count, because duplicates
+    are not suppressed there.
     """
     return sum(value.strip('"') == f"{_PREFIX}{name}" for value in printed)
 
 
 def _defining(name: str, module: Path, folders: Sequence[Path]) -> Path:
-    """Returns the module to extend for a formula: that of the model, unless only one that is about it has the name.
+    """Returns the module that defines the watched formula `name`.
 
-    Protocols use the same names, so a `_Reached` module counts only if the model extends all that it extends.
+    That is the model's `module`, unless only a companion module named `..._Reached` has the definition. Different
+    protocols use the same names, so a companion counts only if the model extends every module that the companion
+    extends.
     """
     modules = modules_used(module, folders)
     if resolve(modules, module.stem, name):

@@ -30,19 +30,26 @@ _NO_FAIR_RUN: Final = (
 
 
 class Recheck(Protocol):
-    """Checks the same model with these properties in place of its own; with `only_start`, just its initial states."""
+    """A function that checks the same model again, with `properties` instead of the model's own properties.
+
+    With `only_start`, it checks only the assumptions and the initial states.
+    """
 
     def __call__(self, properties: Sequence[str], *, only_start: bool = False) -> TlcResult: ...
 
 
 def without_unknown_liveness(result: TlcResult, configuration: Configuration, recheck: Recheck) -> TlcResult:
-    """Returns a result as it is, or as undecided if TLC cannot know its liveness. Errors: as for `run_tlc`."""
+    """Replaces TLC's verdict on liveness by UNDECIDED if that verdict is unreliable.
+
+    That is so after random runs, and if the constraints cut off every fair run. Other results are returned unchanged.
+    `recheck` may be called to run TLC again, and so the errors are those of `run_tlc`.
+    """
     if not result.has_liveness or result.verdict not in (TlcVerdict.HOLDS, TlcVerdict.TEMPORAL):
         return result
     properties = configuration.listed.properties
     if result.is_random:
         of_liveness = _of_liveness(properties, recheck)
-        if result.verdict is TlcVerdict.TEMPORAL:  # TLC has stopped there, so the other formulas lack some runs
+        if result.verdict is TlcVerdict.TEMPORAL:  # TLC stopped early, so check the other formulas again
             result = recheck([name for name in properties if name not in of_liveness])
         return _undecided(result, of_liveness, _RANDOM) if result.verdict is TlcVerdict.HOLDS else result
     is_constrained = configuration.constraints or configuration.action_constraints
@@ -52,7 +59,10 @@ def without_unknown_liveness(result: TlcResult, configuration: Configuration, re
 
 
 def _has_fair_run(recheck: Recheck) -> bool:
-    """Whether TLC finds a run that violates a property which is false of all runs."""
+    """Returns whether the model has a fair run within its constraints.
+
+    TLC is asked to check a property that no run satisfies, so any fair run is a counterexample.
+    """
     result = recheck([NO_FAIR_RUN])
     if result.verdict not in (TlcVerdict.HOLDS, TlcVerdict.TEMPORAL):
         raise EngineError(f"TLC cannot tell whether the constraints leave a fair run: {result.message}")
@@ -60,7 +70,10 @@ def _has_fair_run(recheck: Recheck) -> bool:
 
 
 def _of_liveness(properties: Sequence[str], recheck: Recheck) -> tuple[str, ...]:
-    """Returns the properties for which TLC looks for cycles. It says that only of a whole configuration."""
+    """Returns the liveness properties among `properties`, which must include at least one.
+
+    TLC only says whether a whole configuration has liveness, so each property is tried alone.
+    """
     if len(properties) == 1:
         return tuple(properties)
     return tuple(name for name in properties if recheck([name], only_start=True).has_liveness)

@@ -42,7 +42,7 @@ _TWO_VALUES: Final = re.compile(r'[\w"-]+ (?:=|#|/=|<|>|<=|>=) [\w"-]+')
 
 
 def answer(question: Question) -> Answer:
-    """Evaluates the next-state relation on each step, and the violated formula on the run."""
+    """Finds the definitions that allow each step of a counterexample, and the reasons why its formula is false."""
     folders = [Path(folder) for folder in question.folders]
     _order_strings_as_the_search_did(question)
     tool = load(MODULE, question.folders)
@@ -65,10 +65,11 @@ def answer(question: Question) -> Answer:
 
 
 def _order_strings_as_the_search_did(question: Question) -> None:
-    """Parses the constants and the modules of the model, before the generated modules can mention any of their words.
+    """Makes this JVM order strings as the JVM that found the counterexample did, so that each CHOOSE agrees.
 
-    TLC orders strings and the fields of records by their first mention in its JVM, and that order decides each CHOOSE.
-    The place of a string that the search has computed is not restored.
+    TLC orders strings and the fields of records by their first mention. So this parses the constants and the modules of
+    the model before the generated modules can mention any string. The order of strings that the search computed at run
+    time is not restored.
     """
     resolver = jpype.JClass("util.SimpleFilenameToStream")(jpype.JClass("java.lang.String")[:](question.folders))
     jpype.JClass("tlc2.tool.impl.ModelConfig")(f"{question.folders[0]}/{MODULE}.cfg", resolver).parse()
@@ -80,7 +81,11 @@ def _order_strings_as_the_search_did(question: Question) -> None:
 
 
 def _calls_of_step(run: Run, index: int) -> tuple[bool | None, list[Call]]:
-    """Returns whether the step from the state at `index` is allowed, and the outermost definitions true of it."""
+    """Evaluates the next-state relation on the step that leaves the state at `index`.
+
+    Returns whether the step is allowed, and the outermost definitions that are true of the step. The first value is
+    None if TLC cannot evaluate the relation.
+    """
     allowed = None
     outside = Call(module="", name="", arguments=[], names={}, within=[])
     with suppress(jpype.JException):
@@ -104,7 +109,11 @@ def _next_state_relations(specification: Expression) -> Iterator[Expression]:
 
 
 def _collect(true: Expression, caller: Call) -> None:
-    """Adds the definitions and the choices that make a formula true to the call of the definition that has it."""
+    """Records in `caller` why the formula `true` holds. `caller` stands for the definition that contains the formula.
+
+    The definitions that make the formula true go into `caller.within`. The values that its existential quantifiers
+    choose go into `caller.names`.
+    """
     if true.operator in AND:
         for part in true.parts():
             _collect(part, caller)
@@ -120,7 +129,10 @@ def _collect(true: Expression, caller: Call) -> None:
 
 
 def _call(expression: Expression) -> Call | None:
-    """Returns the definition that an expression applies, under its name in the module that has it."""
+    """Returns a `Call` for the definition that `expression` applies, or None if that is no definition of the model.
+
+    The call has the definition's name in its own module, without the prefix of any instance.
+    """
     if expression.defined_as is None:
         return None
     definition, (module, name) = expression.original, expression.defined_as
@@ -131,7 +143,7 @@ def _call(expression: Expression) -> Call | None:
 
 
 def _written(expression: Expression) -> str | None:
-    """Returns the value of an expression; None if it is an operator, or has no value in this state."""
+    """Returns the value of an expression as text, or None if it is an operator or has no value in this state."""
     if is_a(expression.node, "OpArgNode") or expression.level == TEMPORAL_LEVEL:
         return None
     try:
@@ -144,7 +156,10 @@ def _written(expression: Expression) -> str | None:
 
 
 def _why(wrong: Expression) -> Iterator[Fact]:
-    """Yields the reasons for the truth value of a formula that should have the other one."""
+    """Yields the facts that explain why the formula `wrong` has its truth value, which is the undesired one.
+
+    Usually the formula is false and should be true. Below a negation, it is the other way round.
+    """
     operator, operands = wrong.operator, wrong.operands
     if wrong.is_declared or _is_recursive(wrong):
         yield _fact("failure", wrong)
@@ -190,14 +205,21 @@ def _why(wrong: Expression) -> Iterator[Fact]:
 
 
 def _is_recursive(formula: Expression) -> bool:
-    """Whether it applies a recursive definition, whose last round says less than its arguments do."""
+    """Returns whether `formula` applies a recursive definition.
+
+    An explanation stops at such a call, because the arguments say more than the innermost step of the recursion.
+    """
     call = _call(formula)
     body = formula.run.modules[call.module].definitions[call.name].body if call else ""
     return call is not None and re.search(rf"(?<![\w!]){call.name}\(", body) is not None
 
 
 def _why_not_allowed(choice: Expression) -> Iterator[Fact]:
-    """Yields which action a step is or comes closest to, what it changes, and what is wrong with it."""
+    """Yields the facts that explain why `choice`, a formula that chooses between actions, does not allow a step.
+
+    The facts say which action comes closest to the step, what the step changes, and which condition or new value is
+    wrong.
+    """
     miss = nearest(choice)
     if miss.action is None or not (miss.guards or miss.effects):
         yield from _why(choice)
@@ -227,7 +249,10 @@ def _values(role: Any, state: int, variable: Expression, other: Expression) -> F
 
 
 def _about_step(fact: Fact, state: int) -> Fact:
-    """Returns a fact as one about the step from a state. Its text does not show whether an argument has a prime."""
+    """Returns `fact` flagged as being about the step that leaves `state`. A fact about another state is unchanged.
+
+    The flag is needed because a fact's text does not show whether an argument has a prime.
+    """
     if fact.state != state:
         return fact
     terms = [msgspec.structs.replace(term, since=None) for term in fact.terms]
@@ -235,13 +260,19 @@ def _about_step(fact: Fact, state: int) -> Fact:
 
 
 def _never(awaited: Expression) -> Iterator[Fact]:
-    """Yields why a formula is false from its state on. The last state stands for those that repeat forever."""
+    """Yields the facts that explain why the formula `awaited` never becomes true in the rest of the run.
+
+    Only the last state is explained, as an example of the states that repeat forever.
+    """
     yield _fact("never", awaited, terms=[])
     yield from _why(awaited.at(len(awaited.run.states) - 1))
 
 
 def _premises(condition: Expression) -> Iterator[Fact]:
-    """Yields a condition, or each of its conjuncts."""
+    """Yields a "premise" fact for `condition`, or one for each of its conjuncts if it is a true conjunction.
+
+    A comparison of two plain values, such as `2 = 1`, is left out.
+    """
     if condition.operator in AND and condition.truth:
         for part in condition.operands:
             yield from _premises(part)
@@ -250,7 +281,11 @@ def _premises(condition: Expression) -> Iterator[Fact]:
 
 
 def _elements(quantifier: Expression, part: Expression) -> Iterator[Fact]:
-    """Yields the elements for which a quantifier fails, if the run has put them into their sets."""
+    """Yields facts that name the elements for which a quantifier fails.
+
+    `part` is the quantifier's body with those elements bound. Members of constant sets and plain indexes are left out,
+    because later facts show them anyway.
+    """
     for elements, values in quantifier.bound(part):
         # `\A x \in {e}` only gives e a name. A member of a constant set, or an index, shows in the later facts.
         is_constant = elements.level == CONSTANT_LEVEL and all(
@@ -295,7 +330,7 @@ def _fact(role: Any, formula: Expression, terms: list[Term] | None = None, text:
 
 
 def _is_bare(formula: Expression) -> bool:
-    """Whether it only compares two names or numbers, as `2 = 1` does."""
+    """Returns whether `formula` only compares two plain values, as `2 = 1` does, and so tells a reader nothing."""
     return bool(_TWO_VALUES.fullmatch(formula.text)) and not any(_terms(formula))
 
 
@@ -305,7 +340,10 @@ def _argument(parameter: Expression) -> Expression:
 
 
 def _terms(formula: Expression) -> Iterator[Term]:
-    """Yields the values that decide a formula: those of its variables, and of its operands or its quantifier's sets."""
+    """Yields the subexpressions, with their values, that a reader needs to see why `formula` is true or false.
+
+    These are the formula's parameters, its bound variables and its operands. For a quantifier, they include its sets.
+    """
     if formula.operator == "\\lnot":
         yield from _terms(formula.operands[0])
         return
@@ -322,7 +360,10 @@ def _terms(formula: Expression) -> Iterator[Term]:
 
 
 def _counted(number: Expression, *, in_set: bool = False) -> Iterator[Expression]:
-    """Yields the sets behind a number such as `2 * Cardinality(S \\cap T)`, which say who is counted."""
+    r"""Yields the sets whose elements an expression such as `2 * Cardinality(S \cap T)` counts.
+
+    An explanation shows these sets, since the number alone does not say who is counted.
+    """
     if number.operator in _OF_SETS or number.operator in ("*", "+", "-", "Cardinality"):
         if number.operator == "Cardinality" and number.operands[0].operator in _OF_SETS:
             yield number.operands[0]
@@ -335,7 +376,7 @@ def _counted(number: Expression, *, in_set: bool = False) -> Iterator[Expression
 
 
 def _is_open(operand: Expression) -> bool:
-    """Whether the text of an operand does not show its value."""
+    """Returns whether the value of `operand` is worth showing, because its text does not already show the value."""
     if is_a(operand.node, "OpArgNode"):
         return False
     if operand.operator in _LITERALS:
@@ -344,7 +385,10 @@ def _is_open(operand: Expression) -> bool:
 
 
 def _since(term: Expression) -> int | None:
-    """Returns the step in which an expression about a state got its value; None if it has always had it."""
+    """Returns the number of the step in which the expression `term` got its current value.
+
+    Returns None if the value has never changed, or if the expression is about more than one state.
+    """
     if term.level >= STEP_LEVEL:
         return None
     for index in reversed(range(term.index)):

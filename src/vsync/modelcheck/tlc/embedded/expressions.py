@@ -31,13 +31,18 @@ _SIMPLE_VALUES: Final = ("ModelValue", "IntValue", "StringValue")
 
 
 def is_a(thing: Any, *classes: str) -> bool:
-    """Whether an object of TLC has one of these classes."""
+    """Returns whether the Java object `thing` belongs to one of the `classes`, which are named without their
+    packages.
+    """
     return type(thing).__name__.rpartition(".")[2] in classes
 
 
 @attrs.frozen(kw_only=True)
 class Run:
-    """The states of a counterexample, as TLC's objects. The last one is followed by the one at the index `loop`."""
+    """The states of a counterexample as Java objects, with the `tool` of TLC that evaluates expressions in them.
+
+    The last state is followed by the state at the index `loop`.
+    """
 
     tool: Any
     modules: Mapping[str, Module]
@@ -49,15 +54,16 @@ class Run:
         return index + 1 if index + 1 < len(self.states) else self.loop
 
     def future(self, index: int) -> list[int]:
-        """Returns the indexes of this state and all that follow it, in the order in which they first occur."""
+        """Returns the indexes of the state at `index` and of all states that follow it, once around the run's loop."""
         return [*range(index, len(self.states)), *range(self.loop, index)]
 
 
 @attrs.frozen(eq=False)
 class Expression:
-    """A node of the syntax tree, with the `context` that binds its free names, in the state at `index`.
+    """A TLA+ expression in one state of a run, which can be evaluated and taken apart.
 
-    If it `stays` in that state, and so do its parts, TLC's cache may keep the arguments of the definitions in it.
+    `node` is the node of TLC's syntax tree, `context` binds its free names, and `index` selects the state. `stays`
+    promises that the expression and its parts are evaluated only in that state, so that TLC may cache arguments.
     """
 
     run: Run
@@ -70,12 +76,15 @@ class Expression:
 
     @cached_property
     def value(self) -> Any:
-        """Its value. Raises JException if TLC cannot compute it."""
+        """The value of the expression. Raises JException if TLC cannot compute the value."""
         return self.run.tool.eval(self.node, self.context, *self._states, 0)
 
     @cached_property
     def truth(self) -> bool:
-        """Whether it is true; a temporal formula, of the run from this state on."""
+        """Whether the expression is true.
+
+        A temporal formula is evaluated on the run from the expression's state onwards.
+        """
         if self.level < TEMPORAL_LEVEL:
             return bool(self.value.getVal())
         if self.operator in ALL:
@@ -91,7 +100,11 @@ class Expression:
         return self.meaning.truth if self.meaning else bool(self.value.getVal())
 
     def unanswered(self) -> int | None:
-        """For `A ~> B`, returns the index of the first state in which A is true, and from which on B never is."""
+        """Finds where this formula, which must have the form `A ~> B`, is violated.
+
+        Returns the index of the first state in which A is true although B is never true from there on. Returns None if
+        the formula holds.
+        """
         cause, effect = self.operands
         for index in self.run.future(self.index):
             if cause.at(index).truth and not any(effect.at(later).truth for later in self.run.future(index)):
@@ -100,7 +113,7 @@ class Expression:
 
     @property
     def level(self) -> int:
-        """Whether it is constant (0), or about a state (1), a step (2) or a whole run (3)."""
+        """The TLA+ level of the expression: constant (0), about a state (1), about a step (2) or temporal (3)."""
         return int(self.node.getLevel())
 
     @property
@@ -113,23 +126,30 @@ class Expression:
 
     @property
     def in_next_state(self) -> Expression:
-        """The same expression with a prime."""
+        """The same expression in the next state of the run, as if it had a prime."""
         return self.at(self.run.after(self.index))
 
     # -- parts
 
     @cached_property
     def operator(self) -> str:
-        """The name of its outermost operator, as the parser calls it; empty for a literal or a LET."""
+        """The name of the expression's outermost operator, as the parser calls it.
+
+        It is empty for a literal or a LET.
+        """
         return str(self.node.getOperator().getName()) if is_a(self.node, "OpApplNode") else ""
 
     @cached_property
     def operands(self) -> list[Expression]:
-        """The arguments of that operator."""
+        """The arguments of the expression's outermost operator."""
         return [self._other(node) for node in self.node.getArgs()] if self.operator else []
 
     def parts(self) -> Iterator[Expression]:
-        """Yields the parts of an operator in `ALL` or `ANY`; for a quantifier, its body for each choice of elements."""
+        """Yields the subformulas whose truth values decide this conjunction, disjunction, quantifier, `[]` or `<>`.
+
+        For a quantifier, they are its body with each choice of elements. For `[]` and `<>`, they are the operand in
+        this state and in each later state.
+        """
         if self.operator in (*QUANTIFIERS, "$SetOfAll"):
             contexts = self.run.tool.contexts(self.node, self.context, *self._states, 0)
             while (context := contexts.nextElement()) is not None:
@@ -141,23 +161,29 @@ class Expression:
 
     @property
     def sets(self) -> list[Expression]:
-        """The sets of a quantifier."""
+        """The sets over which this quantifier ranges."""
         return [self._other(node) for node in self.node.getBdedQuantBounds()]
 
     def bound(self, part: Expression) -> Iterator[tuple[Expression, dict[str, Any]]]:
-        """Yields each set of a quantifier, with the values that its variables have in one of the quantifier's parts."""
+        """Yields each set of this quantifier, with the values that the variables of that set have in `part`.
+
+        `part` is one result of `parts`. Nothing is yielded if this expression is no quantifier.
+        """
         if self.operator in QUANTIFIERS:
             for symbols, elements in zip(self.node.getBdedQuantSymbolLists(), self.sets, strict=True):
                 yield elements, {str(each.getName()): part.context.lookup(each) for each in symbols}
 
     @cached_property
     def definition(self) -> Any | None:
-        """The definition that it applies, after the configuration's replacements; None for a built-in operator."""
+        """The definition that the expression applies, after the configuration's replacements; None for a built-in."""
         return self._target if is_a(self._target, "OpDefNode") and self._target.getBody() is not None else None
 
     @property
     def defined_as(self) -> tuple[str, str] | None:
-        """The module that has that definition, and its name there; None for a LET, a LAMBDA or a standard module."""
+        """The module and the name of the definition that the expression applies.
+
+        None if there is no such definition, or if it belongs to a LET, a LAMBDA or a standard module.
+        """
         definition = self.original
         if definition is None:
             return None
@@ -166,7 +192,9 @@ class Expression:
 
     @property
     def original(self) -> Any:
-        """That definition as it is written, without the instances that lead to it."""
+        """The definition that the expression applies, as written in its own module, and not as copied by an
+        INSTANCE.
+        """
         definition = self.definition
         while definition is not None and not definition.getSource().equals(definition):
             definition = definition.getSource()
@@ -174,7 +202,11 @@ class Expression:
 
     @cached_property
     def meaning(self) -> Expression | None:
-        """What it stands for: the body of a definition or LET, an argument, or the branch of an IF that applies."""
+        """The expression that results from expanding this one by one level, or None if it cannot be expanded.
+
+        That is the body of a definition or a LET, the argument for a parameter, or the chosen branch of an IF or a
+        CASE.
+        """
         tool, node = self.run.tool, self.node
         if is_a(node, "LetInNode", "LabelNode"):
             return self._other(node.getBody())
@@ -207,17 +239,20 @@ class Expression:
 
     @property
     def module(self) -> str:
-        """The module in which it stands."""
+        """The name of the module that contains the expression."""
         return str(self.node.getLocation().source())
 
     @property
     def source(self) -> str:
-        """Its text as it is written, on one line."""
+        """The expression's text as it is written in its module, on one line."""
         return " ".join(self.run.modules[self.module].plain[slice(*self._span)].split())
 
     @cached_property
     def text(self) -> str:
-        """Its text on one line. Variables that stand for a name or a number are replaced by that."""
+        """The expression's text on one line, with simple values filled in for parameters and bound variables.
+
+        Simple values are numbers, strings and model values.
+        """
         if self.is_variable and is_a(self.value, *_SIMPLE_VALUES):
             # Under a prime, an argument such as `count[p]` stands for its next value, so neither value may replace it.
             is_steady = self.value.equals(self.in_next_state.value)
@@ -236,31 +271,34 @@ class Expression:
 
     @property
     def is_variable(self) -> bool:
-        """Whether it is a parameter or a quantified variable that has a value here."""
+        """Whether the expression is a parameter or a quantified variable that has a value in this context."""
         if not self.operator or self.operands or not is_a(self.node.getOperator(), "FormalParamNode"):
             return False
         return self.context.lookup(self.node.getOperator()) is not None
 
     @property
     def is_declared(self) -> bool:
-        """Whether its module declares it as a variable or a constant. An instance may have substituted something."""
+        """Whether the expression names a VARIABLE or a CONSTANT, even one that an INSTANCE has replaced."""
         return bool(self.operator) and is_a(self.node.getOperator(), "OpDeclNode")
 
     def variables(self) -> Iterator[Expression]:
-        """Yields the parameters and quantified variables that occur in it."""
+        """Yields the parameters and quantified variables that occur in the expression."""
         if self.is_variable:
             yield self
         for inner in self._inner():
             yield from inner.variables()
 
     def subexpressions(self) -> Iterator[Expression]:
-        """Yields itself, and all expressions in its text."""
+        """Yields the expression itself, and all expressions nested in its text."""
         yield self
         for inner in self._inner():
             yield from inner.subexpressions()
 
     def state_names(self) -> Iterator[Expression]:
-        """Yields the variables that it reads, and the definitions without parameters that depend on them."""
+        """Yields the names through which the expression reads the current state.
+
+        These are state variables, and definitions without parameters that depend on state variables.
+        """
         if not self.operator:
             yield from self.meaning.state_names() if self.meaning else ()
         elif not self.operands and self.level == STATE_LEVEL:
@@ -281,7 +319,7 @@ class Expression:
 
     @cached_property
     def _span(self) -> tuple[int, int]:
-        """Where it begins and ends in the text of its module."""
+        """The offsets at which the expression begins and ends in the text of its module."""
         place, module = self.node.getLocation(), self.run.modules[self.module]
         return module.offset(place.beginLine(), place.beginColumn()), module.offset(
             place.endLine(), place.endColumn()

@@ -1,9 +1,11 @@
 """Finds the action that comes closest to a step which no action allows.
 
-A refinement demands that each step is one of many actions. If it fails, all of them are false, and all but one for a
-dull reason: a reply is no crash, and no stuttering step. So each gets a cost for what it has wrong. An action that
-leaves alone what the step changes is far off, one with a false guard is nearer, and one that only computes another
-value is nearest. The faults of the cheapest are the explanation.
+A refinement demands that each step is one of many actions. If the refinement fails, all those actions are false. All
+but one are false for a dull reason: for example, a step that sends a reply is obviously not a crash.
+
+So each action gets a cost for its mismatches with the step. An action that leaves unchanged what the step changes costs
+most. An action with a false guard costs less, and one that only computes another value costs least. The mismatches of
+the cheapest action are the explanation.
 """
 
 from collections.abc import Iterator, Sequence
@@ -23,18 +25,18 @@ NO_VALUE: Final = 2
 FALSE_GUARD: Final = 5
 OTHER_CHANGE: Final = 100
 CHOICES_MAX: Final = 256
-"""Further elements of the set of one quantifier are not tried."""
+"""How many elements of a quantifier's set are tried at most."""
 
 
 @attrs.frozen(kw_only=True)
 class Miss:
-    """What a formula has wrong about a step.
+    """The mismatches between a formula and a step that the formula should allow.
 
     Attributes:
-        cost: How far off it is.
+        cost: How badly the formula fits the step. It is 0 if the formula is true.
         action: The action that the step is, or comes closest to.
         guards: The conditions that are false, and the quantifiers that have nothing to choose from.
-        effects: Each variable that gets a wrong value, with the expression for the right one.
+        effects: Each variable that gets a wrong value, with the expression for the right value.
     """
 
     cost: int = 0
@@ -52,7 +54,7 @@ class Miss:
 
 
 def offers_actions(formula: Expression) -> bool:
-    """Whether a formula is an action, or is made of actions. A stuttering step is none."""
+    """Returns whether `formula` is a named action, or is built from such actions. A stuttering step does not count."""
     if formula.level != STEP_LEVEL:
         return False
     if formula.operator in (*AND, *OR, "$BoundedExists", "$BoundedForall"):
@@ -62,7 +64,10 @@ def offers_actions(formula: Expression) -> bool:
 
 
 def nearest(formula: Expression, limit: float = float("inf"), *, in_action: bool = False) -> Miss:
-    """Returns the cheapest way in which a formula is wrong. The search gives up once the cost has reached `limit`."""
+    """Finds the alternative of `formula` that comes closest to allowing the step, and returns its mismatches.
+
+    The search gives up once the cost has reached `limit`. `in_action` says that `formula` is part of an action's body.
+    """
     truth, operator = _truth(formula), formula.operator
     if truth:
         return Miss(action=None if in_action else _taken(formula))
@@ -86,7 +91,7 @@ def nearest(formula: Expression, limit: float = float("inf"), *, in_action: bool
 
 
 def assigned(formula: Expression) -> Iterator[Expression]:
-    """Yields the variables of which an action says what they are next."""
+    """Yields the variables to which the action `formula` gives a next value, including by UNCHANGED."""
     if formula.level != STEP_LEVEL:
         return
     if formula.operator in (*AND, *OR, "$BoundedExists"):
@@ -118,7 +123,10 @@ def _of_cheapest(parts: Sequence[Expression], limit: float, *, in_action: bool) 
 
 
 def _of_choice(exists: Expression, limit: float, *, in_action: bool) -> Miss:
-    """Without elements, the body is still compared with the step, as far as it does not depend on them."""
+    """Returns the mismatches between a step and an existential quantifier, for the element that fits best.
+
+    If the set is empty, the body is still compared with the step, as far as the body does not depend on the element.
+    """
     try:
         parts = list(islice(exists.parts(), CHOICES_MAX))
     except JException:
@@ -135,7 +143,7 @@ def _of_assignment(variable: Expression, right: Expression) -> Miss:
     changed = [path for path, _, _ in differences(before, after)]
     allowed = _excepted(right)
     if wanted is None:
-        # Of `With(replies, c, result)` for each c, the one that names the place of the change is nearest.
+        # Suppose that `With(replies, c, result)` is tried for each c. The c at which `replies` changed is nearest.
         is_named = any(path[:1] == (_value(each),) for path in changed for each in right.variables())
         allowed, miss = allowed or [()], Miss(cost=NO_VALUE + (not is_named) if changed else FALSE_GUARD)
     else:
@@ -146,7 +154,10 @@ def _of_assignment(variable: Expression, right: Expression) -> Miss:
 
 
 def _excepted(function: Expression) -> list[tuple[Any, ...]]:
-    """Returns the paths of an EXCEPT, as far as they have values."""
+    """Returns the paths that an EXCEPT changes, such as `(1, 2)` for `![1][2]`, or nothing for another expression.
+
+    A path is cut off at the first key that cannot be evaluated.
+    """
     if function.operator != "$Except":
         return []
     paths = (tuple(map(_value, pair.operands[0].operands)) for pair in function.operands[1:])
@@ -168,7 +179,7 @@ def assignments(formula: Expression) -> Iterator[tuple[Expression, Expression]]:
 
 
 def _is_action(formula: Expression) -> bool:
-    """Whether it applies a definition that itself says what some variable is next."""
+    """Returns whether `formula` applies a definition whose own body gives some variable its next value."""
 
     def assigns(part: Expression) -> bool:
         if part.operator in (*AND, "$BoundedExists"):
@@ -181,7 +192,7 @@ def _is_action(formula: Expression) -> bool:
 
 
 def _taken(true: Expression) -> Expression | None:
-    """Returns the action that makes a formula true."""
+    """Returns the action that makes the formula `true` hold for the step, or None if no action does."""
     if _is_action(true):
         return true
     if not offers_actions(true):
@@ -191,7 +202,8 @@ def _taken(true: Expression) -> Expression | None:
     return next(filter(None, (_taken(part) for part in true.parts() if _truth(part))), None)
 
 
-# A guard protects what follows it. Behind a false one, or without the element of a quantifier, TLC may have no value.
+# The following functions return None if TLC cannot evaluate an expression. That is normal after a false guard, or in
+# the body of a quantifier whose variable has no value.
 
 
 def _truth(formula: Expression) -> bool | None:

@@ -1,12 +1,16 @@
-"""Finds what keeps an action from being taken in a state.
+"""Finds the false condition, called the obstacle, that prevents an action from being taken in a state.
 
-A counterexample has the next state, so each part of an action can simply be evaluated (`nearest`). A rejected line of a
-trace has none. So this module builds the next state as TLC does: it goes through the conjuncts from left to right, and
-`x' = e` gives x its value. Every way through the choices ends at a condition that is false. The way that has passed the
-most conditions is the one that the trace meant, and its last condition is the obstacle.
+In a counterexample the next state is known, so each part of an action can simply be evaluated (see `nearest`). For a
+rejected line of a trace, there is no next state. So this module builds the next state as TLC does: it goes through the
+conjuncts from left to right, and `x' = e` gives x its value.
 
-Trace modules compare variables in a definition `Differing`, and check invariants in `Broken`. Both pick the false ones
-from pairs of a name and a condition. The search goes on into those conditions.
+Each disjunction and existential quantifier offers choices, so there are many evaluation paths (`Way`). Every path ends
+at a false condition. The path that has passed the most conditions is taken to be the intended one, and its last
+condition is the obstacle.
+
+A trace module compares variables with their recorded values in a definition `Differing`, and checks invariants in
+`Broken`. Both definitions list pairs of a name and a condition, and select the names whose conditions are false. The
+search continues into those conditions.
 """
 
 from __future__ import annotations
@@ -26,15 +30,18 @@ from vsync.modelcheck.tlc.facts import Call, Obstacle, Term, TraceNames
 
 TERMS_MAX: Final = 6
 DEPTH_MAX: Final = 6
-"""How far below a condition its values are looked for."""
+"""How many levels of subexpressions are searched for the values on which a condition depends."""
 USED_DEPTH_MAX: Final = 2
-"""And how far the definitions that it applies."""
+"""How many levels of nested definitions are listed in `Obstacle.used`."""
 _FILTERS: Final = ("$SubsetOf", "$SetOfAll")
 
 
 @attrs.frozen
 class Way:
-    """A way through an action: the next state so far, and how many conditions it has passed."""
+    """One evaluation path through an action, with one choice for each disjunction and quantifier so far.
+
+    `following` is the part of the next state that the path has built, and `passed` counts its true conditions.
+    """
 
     following: Any
     passed: int = 0
@@ -42,14 +49,22 @@ class Way:
 
 @attrs.define
 class Search:
-    """The search for the obstacle. `path` has the formulas from the whole action down to the best one so far."""
+    """A search for the false condition that prevents an action from being taken.
+
+    The best candidate so far is the condition that was reached after the most true conditions, and `passed` is their
+    number. `path` has the nested formulas from the whole action down to that candidate.
+    """
 
     names: TraceNames
     path: tuple[Expression, ...] = ()
     passed: int = -1
 
     def ways(self, formula: Expression, way: Way, above: tuple[Expression, ...] = ()) -> Iterator[Way]:
-        """Yields the continuations of a way that make a formula true, and notes where the others end."""
+        """Evaluates `formula` as the next part of the evaluation path `way`, and yields each path that makes it true.
+
+        A path that meets a false condition ends there, and the condition becomes a candidate for the obstacle. `above`
+        has the formulas that enclose `formula`.
+        """
         formula = _with_next(formula, way.following)
         path, operator, operands = (*above, formula), formula.operator, formula.operands
         if _written(formula) == "TRUE":
@@ -79,7 +94,11 @@ class Search:
             self._ends(path, way)
 
     def obstacles(self) -> list[Obstacle]:
-        """Returns the false condition at the end of the best way; one for each name, if that is a list of pairs."""
+        """Returns the result of the search: the false condition at which the most successful evaluation path has ended.
+
+        If that path has ended at `Differing` or `Broken`, there is one obstacle for each differing variable or false
+        invariant. The list is empty if no false condition was found.
+        """
         if not self.path:
             return []
         last = self.path[-1]
@@ -97,7 +116,9 @@ class Search:
         return self.names.differing, self.names.broken
 
     def through(self, parts: Sequence[Expression], way: Way, path: tuple[Expression, ...]) -> Iterator[Way]:
-        """Like `ways`, for the conjunction of several formulas."""
+        """Evaluates the conjuncts `parts` in order, and yields each continuation of the path `way` that makes all
+        true.
+        """
         if not parts:
             yield way
             return
@@ -105,7 +126,8 @@ class Search:
             yield from self.through(parts[1:], further, path)
 
     def _ends(self, path: tuple[Expression, ...], way: Way) -> None:
-        # A way is not meant for the line if it ends at `e.action = "Abcast!Order"`, or is a step between two lines.
+        # Ignore a path for another action than the line's, which ends at a test such as `e.action = "Abcast!Order"`.
+        # Also ignore a path for an unrecorded step between two lines.
         is_other_action = path[-1].source.startswith((f"{self.names.line}.action ", f"{self.names.line}.action="))
         is_aside = is_other_action or any(each.operator == "Unrecorded" for each in path)
         if way.passed >= self.passed and not is_aside:
@@ -117,7 +139,10 @@ def _with_next(formula: Expression, following: Any) -> Expression:
 
 
 def _assigning(formula: Expression, following: Any) -> list[Any]:
-    """Returns the next states after `x' = e`, `x' \\in S` or `UNCHANGED x`; none for a false condition."""
+    r"""Applies `x' = e`, `x' \in S` or `UNCHANGED x` to the partial next state `following`.
+
+    Returns the next states that can result. The list is empty if `formula` is false.
+    """
     if formula.operator == "\\in" and formula.operands[0].operator == "'":
         name = _unassigned(formula.operands[0].operands[0], following)
         values = iter(formula.operands[1].value.elements().nextElement, None) if name else ()
@@ -133,7 +158,10 @@ def _assigning(formula: Expression, following: Any) -> list[Any]:
 
 
 def _unassigned(variable: Expression, following: Any) -> Any:
-    """Returns TLC's name for the variable that an expression stands for, if that has no next value yet."""
+    """Returns TLC's name for the state variable that `variable` stands for, if the next state has no value for it yet.
+
+    `following` is the partial next state. Returns None if it has a value, or if the expression is no state variable.
+    """
     while variable.meaning is not None:
         variable = variable.meaning
     if not variable.is_declared:
@@ -143,7 +171,10 @@ def _unassigned(variable: Expression, following: Any) -> Any:
 
 
 def _failing_list(formula: Expression, lists: Sequence[str]) -> Expression | None:
-    """Returns `Differing` or `Broken`, if the formula uses it directly and it is not empty."""
+    """Returns the operand of `formula` that applies one of the definitions in `lists` and is not empty, or else None.
+
+    These definitions are `Differing` and `Broken`, the sets of the names of differing variables and false invariants.
+    """
     used = formula.operands
     if formula.operator in QUANTIFIERS:
         used = [element for each in formula.sets for element in each.operands]
@@ -151,7 +182,10 @@ def _failing_list(formula: Expression, lists: Sequence[str]) -> Expression | Non
 
 
 def _false_pairs(names: Expression) -> Iterator[tuple[str, Expression]]:
-    """Yields the pairs of a name and a false condition from which a set is made."""
+    """Yields the name and the condition of each pair `<<name, condition>>` whose condition is false.
+
+    `names` is a set expression, such as `Differing`, that is computed from such pairs.
+    """
     if names.operator == "$Tuple":
         if not names.operands[1].truth:
             yield str(names.operands[0].value).strip('"'), names.operands[1]
@@ -207,7 +241,7 @@ def _obstacle(path: tuple[Expression, ...], variable: str = "") -> Obstacle:
 
 
 def _bound(path: tuple[Expression, ...]) -> Iterator[Term]:
-    """Yields the values that the quantifiers on a path have given to their variables."""
+    """Yields the values of the variables that the quantifiers among the nested formulas in `path` have bound."""
     for formula, part in pairwise(path):
         for _, values in formula.bound(part):
             for name, value in values.items():
@@ -216,7 +250,10 @@ def _bound(path: tuple[Expression, ...]) -> Iterator[Term]:
 
 
 def _names(condition: Expression) -> dict[str, str]:
-    """Returns the values of the parameters in a condition, of their fields, and of the numbers that it names."""
+    """Returns the values of the parameters in `condition`, of their fields, and of its named numeric constants.
+
+    The keys are the texts of these expressions, such as `e.p`.
+    """
     names = {}
     for each in condition.subexpressions():
         whole = each.operands[0] if each.operator == "$RcdSelect" else each
@@ -237,7 +274,7 @@ def _call(module: str, name: str, formula: Expression) -> Call:
 
 
 def _used(formula: Expression, depth: int) -> Iterator[Call]:
-    """Yields the definitions that a formula applies, and then those that these apply."""
+    """Yields the definitions that `formula` applies, and then the definitions that those apply, to `depth` levels."""
     applied = [each for each in formula.subexpressions() if each.defined_as] if _is_in_sources(formula) else []
     yield from (_call(each.module, each.operator, each) for each in applied)
     for each in applied if depth > 1 else ():
@@ -269,12 +306,12 @@ def _terms(formula: Expression, depth: int) -> Iterator[Term]:
 
 
 def _is_in_sources(formula: Expression) -> bool:
-    """Whether it does not stand in a standard module."""
+    """Returns whether `formula` is in one of the model's modules, and not in a standard module of TLC."""
     return not formula.operator or formula.module in formula.run.modules
 
 
 def _written(expression: Expression) -> str | None:
-    """Returns its value; None if it has none, for example because a variable has no next value yet."""
+    """Returns the value of `expression` as text, or None if it has none, as when a variable has no next value yet."""
     with suppress(JException):
         return on_one_line(str(expression.value))
     return None

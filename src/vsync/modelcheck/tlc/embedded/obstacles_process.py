@@ -17,7 +17,7 @@ _NAMES: Final = TraceNames()
 
 
 def answer(question: StuckTraces) -> dict[int, list[Obstacle]]:
-    """Returns the obstacles of each trace, by its number."""
+    """Returns the false conditions that stop the replay of each trace, by the number of the trace."""
     folders = [Path(folder) for folder in question.folders]
     tool = load(question.root, question.folders)
     modules = modules_used(folders[0] / f"{question.root}.tla", folders)
@@ -35,7 +35,10 @@ def answer(question: StuckTraces) -> dict[int, list[Obstacle]]:
 
 
 def _last_states(tool: Any, question: StuckTraces) -> dict[int, list[Any]]:
-    """Returns for each trace the states without a successor in which the counter of lines is highest."""
+    """Explores all replays of the traces, and returns the states in which each trace gets stuck, by its number.
+
+    Of the states without a successor, only those that have replayed the most lines are returned.
+    """
     unique = jpype.JClass("util.UniqueString").uniqueStringOf
     queue, seen = deque(_listed(tool.getInitStates())), set()
     ends: dict[int, tuple[int, list[Any]]] = {}

@@ -22,7 +22,10 @@ from vsync.modelcheck.tlc.facts import Algorithm
 
 
 def answer(algorithm: Algorithm) -> list[str]:
-    """Returns the checksum that each version of the translator would write; none if the algorithm does not parse."""
+    """Returns every checksum that some version of the PlusCal translator could write for `algorithm`.
+
+    The list is empty if the algorithm does not parse.
+    """
     with suppress(_class("exception.UnrecoverableException")):
         return list(_checksums(algorithm))
     return []

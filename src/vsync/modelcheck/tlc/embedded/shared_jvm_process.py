@@ -21,7 +21,7 @@ from vsync.modelcheck.tlc.embedded.start import start_jvm
 
 
 def serve(library: str, classes: str, *options: str) -> None:
-    """Starts the JVM, and answers the requests."""
+    """Starts the JVM, and runs TLC once for each request on standard input, until that input ends."""
     answers = os.fdopen(os.dup(1), "w")
     os.dup2(2, 1)  # the JVM writes its own messages there
     start_jvm(library, classes, *options)
@@ -42,7 +42,7 @@ def serve(library: str, classes: str, *options: str) -> None:
 
 
 def _run(scratch: str, folders: list[str], arguments: list[str]) -> int:
-    """Does what TLC's `main` does, after clearing what TLC remembers of the run before."""
+    """Runs TLC with `arguments`, and returns its exit code. The static state of the previous run is cleared first."""
     for name in JClass("util.UniqueString").internTbl.toMap().values().toArray():
         name.setLoc(-1)
     shared = JClass("tlc2.TLCGlobals")

@@ -14,12 +14,12 @@ TEXT, INTEGER, CLASS, STRING, FIELD, METHOD, INTERFACE_METHOD, NAME_AND_TYPE = 1
 
 _MEMBERS: Final = (FIELD, METHOD, INTERFACE_METHOD)
 _SIZES: Final = {3: 4, 4: 4, 5: 8, 6: 8, 7: 2, 8: 2, 9: 4, 10: 4, 11: 4, 12: 4, 15: 3, 16: 2, 18: 4}
-"""The bytes of a constant after its tag. A text has its own length."""
+"""For each tag of the constant pool, the number of bytes that follow the tag. A text states its own length."""
 _HEADER: Final = bytes.fromhex("cafebabe 0000 0034")  # of Java 8, as in TLC's classes
 
 
 def shorts(*numbers: int) -> bytes:
-    """Returns numbers with two bytes for each."""
+    """Encodes each number as two bytes, in big-endian order."""
     return struct.pack(f">{len(numbers)}H", *numbers)
 
 
@@ -58,16 +58,16 @@ class ClassFile:
 
     @property
     def is_interface(self) -> bool:
-        """Whether it is an interface."""
+        """Whether the class is a Java interface."""
         return bool(self._flags & INTERFACE)
 
     @property
     def supertypes(self) -> list[str]:
-        """Its parent, and then its interfaces."""
+        """The names of the class's superclass and of its interfaces, in this order."""
         return [self._name_of(number) for number in (self._parent_class, *self._interfaces)]
 
     def set_parent(self, parent: str) -> None:
-        """Puts another class in the place of its parent, also where its constructors call that of the parent."""
+        """Makes `parent` the superclass. The constructors then also call the constructor of the new superclass."""
         self._pool[self._parent_class] = bytes([CLASS]) + shorts(self.text(parent))
 
     def constant(self, tag: int, content: bytes) -> int:
@@ -97,7 +97,7 @@ class ClassFile:
         return [number for number in numbers if self._name_of(number) == name]
 
     def attribute(self, name: str, content: bytes) -> bytes:
-        """Returns a list of attributes that has only this one."""
+        """Encodes a list of attributes that consists of one attribute, with this name and content."""
         return shorts(1, self.text(name)) + len(content).to_bytes(4) + content
 
     def to_bytes(self) -> bytes:
@@ -112,7 +112,7 @@ class ClassFile:
         return shorts(len(members)) + b"".join(each)
 
     def _name_of(self, number: int) -> str:
-        """Returns a text, the name of a class, or that of a member after its class and a dot."""
+        """Returns the text or name that the constant with this number stands for, such as `util/Assert.fail`."""
         entry = self._pool[number]
         if entry[0] == TEXT:
             return entry[3:].decode()

@@ -50,15 +50,17 @@ REPAIRS: Final = (
 )
 """The repairs of wrong results, which every mode of TLC gets."""
 REPAIRED_JAR: Final = hashlib.sha256("".join((BUNDLED_JAR, *REPAIRS)).encode()).hexdigest()
-"""Stands for the bundled jar with these repairs, in the digests of results."""
+"""The digest that identifies the bundled jar together with its repairs. The digests of stored results include it."""
 _JAR_TIME: Final = 1_580_000_000  # any fixed one would do
 
 
 def class_path(jar: Path, scratch: Path, *, distributed: bool = False) -> str:
-    """Returns the class path for TLC from this jar. The bundled one is first copied into `scratch`, with its repairs.
+    """Returns the Java class path for running TLC from `jar`.
 
-    `distributed` is for the server and the workers of the distributed mode. Raises EngineError if the repairs cannot be
-    written, or if Java would not find them.
+    The bundled jar is first copied into `scratch`, beside a jar with the repaired classes. `distributed` selects the
+    repairs for the server and the workers of the distributed mode.
+
+    Raises EngineError if the repairs cannot be written, or if Java would not find them.
     """
     if not is_repaired(jar):
         return plain_class_path(jar)
@@ -71,8 +73,8 @@ def class_path(jar: Path, scratch: Path, *, distributed: bool = False) -> str:
             compiled = _repaired_classes(jar, _repairs(distributed=distributed))
             repairs.write_bytes(compiled)
             cache.store(entry, compiled)
-        # Java accepts an archive for jars that have moved together, and kept their times. The copy also has no
-        # CommunityModules.jar beside it, which its manifest names.
+        # Java's class archive remains valid for jars that have moved together and have the same modification times.
+        # Also, the jar's manifest names a CommunityModules.jar, and the copy has none beside it.
         shutil.copyfile(jar, copy)
         for each in (repairs, copy):
             os.utime(each, (_JAR_TIME, _JAR_TIME))
@@ -86,12 +88,15 @@ def repairs_entry(*, distributed: bool = False) -> str:
 
 
 def plain_class_path(jar: Path) -> str:
-    """Returns the class path without repairs. The bundled jar gets no library, whose Java would fail its start."""
+    """Returns the class path for running TLC from `jar` without any repairs.
+
+    The jars of TLA+ libraries are added, except for the bundled TLC, which would fail to start with their Java classes.
+    """
     return os.pathsep.join(map(str, (jar, *(() if is_repaired(jar) else library_jars()))))
 
 
 def is_repaired(jar: Path) -> bool:
-    """Whether this jar gets the repairs: it is the bundled one, or a copy of that."""
+    """Returns whether vsync applies its repairs to `jar`, which it does for the bundled jar and for exact copies."""
     return jar_digest(jar) == BUNDLED_JAR
 
 

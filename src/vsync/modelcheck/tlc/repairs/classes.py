@@ -64,12 +64,15 @@ def result_of(method: Member) -> str:
 
 
 def class_in(type_: str) -> str:
-    """Returns the name of the class for a type. That of an array is the type itself."""
+    """Returns the class name in a JVM type, such as `util/Assert` for `Lutil/Assert;`. An array type is unchanged."""
     return type_[1:-1] if type_.startswith("L") else type_
 
 
 class Classes:
-    """Reads each class when it is first needed. `edited` has those that repairs have changed or added."""
+    """The Java classes that repairs can use, each of which is read when it is first needed.
+
+    `edited` has the classes that repairs have changed or added.
+    """
 
     def __init__(self, jar: zipfile.ZipFile) -> None:
         self._jar = jar
@@ -126,7 +129,7 @@ class Classes:
         raise AssertionError(f"{owner} has no method {name} for {arguments}")
 
     def fits(self, given: str, wanted: str) -> bool:
-        """Whether a value of the type `given` can stand where one of the type `wanted` is needed."""
+        """Returns whether a value of the type `given` can be used where the type `wanted` is required."""
         if given == NULL:
             return wanted[0] in "L["
         if given[0] == "L":

@@ -1,6 +1,6 @@
 """Overrides the methods of TLC on which several repairs act, so that their order can be read in one place.
 
-The repairs themselves add the methods that are called here, and say why. The comments name them.
+The individual repairs add the methods that are called here, and explain them. The comments below name those repairs.
 """
 
 from typing import Final

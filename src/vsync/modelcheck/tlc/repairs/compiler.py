@@ -49,11 +49,11 @@ from vsync.modelcheck.tlc.repairs.class_file import (
 from vsync.modelcheck.tlc.repairs.classes import Classes, parameters_of
 
 _ORIGINAL: Final = "$original"
-"""Ends the name under which an overridden method stays in its class."""
+"""The suffix of the name under which the old body of an overridden method stays in its class."""
 
 
 def apply_repair(repair: str, classes: Classes) -> None:
-    """Edits the classes as a repair says. A mistake in the repair fails an assertion."""
+    """Compiles the source text `repair`, and edits `classes` accordingly. A mistake in the text fails an assertion."""
     for definition in ast.parse(repair).body:
         assert isinstance(definition, ast.ClassDef), "a repair consists of classes"
         edited = _class_for(definition, classes)
@@ -76,7 +76,7 @@ def apply_repair(repair: str, classes: Classes) -> None:
 
 
 def _class_for(definition: ast.ClassDef, classes: Classes) -> ClassFile:
-    """Returns the class that a definition edits or adds."""
+    """Returns the Java class that a `class` statement of a repair edits, and creates the class if it is new."""
     if not definition.bases:
         return classes[classes.full_name(definition.name)]
     parent = classes.full_name(ast.unparse(definition.bases[0]))
@@ -144,7 +144,10 @@ def _add_method(definition: ast.FunctionDef, edited: ClassFile, classes: Classes
 
 
 def _pattern(instructions: Sequence[str], edited: ClassFile, classes: Classes) -> bytes:
-    """Returns a regular expression for instructions such as `imul`, `aload 17` and `invokevirtual Tool.eval`."""
+    """Returns a regular expression that matches the bytecode of these instructions in the class `edited`.
+
+    Instructions are written like `imul`, `aload 17` or `invokevirtual Tool.eval`.
+    """
     pattern = b""
     for instruction in instructions:
         opcode, _, operand = instruction.partition(" ")
@@ -162,9 +165,9 @@ def _pattern(instructions: Sequence[str], edited: ClassFile, classes: Classes) -
 
 
 def _replace(method: Member, pattern: bytes, call: bytes) -> int:
-    """Puts a call in the place of some instructions, and returns how often.
+    """Replaces each match of `pattern` in a method's bytecode by `call`, and returns the number of matches.
 
-    The call is filled up to their length, so that no jump has to change.
+    The call is padded to the length of the replaced instructions, so that no jump has to change.
     """
     filler = bytes([OPCODES["nop"]])
     before = method.attributes

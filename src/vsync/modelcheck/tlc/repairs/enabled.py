@@ -6,9 +6,10 @@ new variables there, whatever the INSTANCE puts in their place (Lamport, *Specif
 
 from typing import Final
 
-# Within ENABLED, the primed variables of an instantiated module are new ones, and not what the INSTANCE puts in their
-# place. SelectSeq and its like called their operator without the flags, so `SelectSeq(q, LAMBDA j : j # job')` read
-# another variable. The states tell the flags, since only ENABLED makes a TLCStateFun.
+# Within ENABLED, the primed variables of an instantiated module are new variables, and not what the INSTANCE
+# substitutes for them. SelectSeq and similar operators called their operator argument without the flags that say
+# "within ENABLED". So `SelectSeq(q, LAMBDA j : j # job')` read another variable. The flags are now derived from the
+# states, which is possible because only ENABLED creates a TLCStateFun.
 OPERATOR_WITHIN_ENABLED: Final = """
 class OpLambdaValue:
     @override
@@ -20,8 +21,8 @@ class OpLambdaValue:
         return original(arguments, control)
 """
 
-# With `F == [i \in S |-> u]`, `ENABLED (u' = 0 /\ F'[1] = 0)` read what the INSTANCE puts in the place of u. TLC
-# applied the formula in the states in which it was built, but with the flags of the place where it is applied.
+# With `F == [i \in S |-> u]`, `ENABLED (u' = 0 /\ F'[1] = 0)` read what the INSTANCE substitutes for u. TLC evaluated
+# the function's body in the states in which the function was built, but with the flags of the call site.
 FUNCTION_WITHIN_ENABLED: Final = """
 class FcnLambdaValue:
     @override
@@ -30,11 +31,13 @@ class FcnLambdaValue:
         return original(argument, own | control & (EvalControl.KeepLazy | EvalControl.Init))
 """
 
-# TLC keeps the replacements of an INSTANCE away from the primed variables within ENABLED by a mark in the context. An
-# argument or a LET from outside the ENABLED has its own context, which lacked that mark. With `Can(a) == ENABLED a` and
-# `WITH u <- x, v <- x`, the formula `Can(u' = 0 /\ v' = 1)` was false. ENABLED now takes a copy of the context, with a
-# mark after each replacement of a variable, also in the contexts of these values. Without an INSTANCE, it needs none.
-# Only the replacements around the ENABLED itself get a mark, and not those of an instance that it was passed to.
+# Within ENABLED, TLC puts a marker into the context, which hides the substitutions of an INSTANCE from the primed
+# variables. But an argument or a LET from outside the ENABLED has its own context, which lacked that marker. So with
+# `Can(a) == ENABLED a` and `WITH u <- x, v <- x`, the formula `Can(u' = 0 /\ v' = 1)` was false.
+#
+# ENABLED now copies the context, and adds a marker after each substitution of a variable, also in the contexts of
+# arguments and LETs. Without an INSTANCE, no copy is needed. Only the substitutions around the ENABLED itself get a
+# marker, and not those of an instance to which the ENABLED was passed.
 ARGUMENT_OF_ENABLED: Final = """
 class LazyValue:
     def within(self, context: Context) -> LazyValue:
@@ -99,8 +102,8 @@ class Context:
         return original(base.withMarks(around))
 """
 
-# ENABLED keeps the primed variables by their names. So if an action with x' is passed to an instance that has an x of
-# its own, TLC took the two for one. That is refused when it happens.
+# ENABLED stores the primed variables by their names. So if an action with x' was passed to an instance that has an x of
+# its own, TLC confused the two variables. TLC now stops with an error when that happens.
 NAMESAKES_WITHIN_ENABLED: Final = """
 class TLCStateFun:
     def refuseNamesake(self, variable: SymbolNode) -> None:

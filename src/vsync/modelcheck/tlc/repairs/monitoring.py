@@ -2,8 +2,8 @@
 
 from typing import Final
 
-# The first event starts the flight recorder, and the first bean the server of JMX. Together, they take half the time of
-# a small model.
+# TLC's first event starts Java's flight recorder, and its first management bean starts the JMX server. Together, they
+# take half the time that a small model needs.
 NO_MONITORING: Final = """
 class TLAFlightRecorder:
     @override

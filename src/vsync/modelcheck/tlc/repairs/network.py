@@ -4,7 +4,7 @@ from typing import Final
 
 # TLC's set of fingerprints is a UnicastRemoteObject, for the sake of the distributed mode. The constructor of that
 # class offers the object for remote calls, on a TCP port of every network interface. So any model opened a port,
-# through which others could add fingerprints, and thereby hide states from the search. The class above it offers
+# through which others could add fingerprints, and thereby hide states from the search. Its superclass offers
 # nothing.
 NO_PORT: Final = """
 class FPSet(RemoteServer):

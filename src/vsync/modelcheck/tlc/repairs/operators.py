@@ -83,9 +83,10 @@ class TLC:
         return original(value.writtenOut())
 """
 
-# In an invariant or a constraint, `TLCGet("level")` was the level of the state before. So `TLCGet("level") < 4` let
-# the search go one step further than it says. TLC asks the state whose steps it explores. That one has to stay current,
-# since it also seeds the random numbers, so each thread now notes the state that it checks.
+# In an invariant or a constraint, `TLCGet("level")` was the level of the previous state. So `TLCGet("level") < 4` let
+# the search go one step further than it says. TLC takes the level from its current state, which is the state whose
+# successors it explores. The current state cannot be changed, since it also seeds the random numbers. So each thread
+# now notes separately which state it is checking.
 LEVEL_OF_THE_STATE: Final = """
 class IdThread:
     checked: TLCState

@@ -1,7 +1,7 @@
 """Repairs the races between TLC's workers.
 
 TLC sorts a set or a function in place, when it first needs the order. Two workers that do so at once lose elements. So
-each value that they share is sorted before, with `deepNormalize`.
+each value that they share is sorted in advance, with `deepNormalize`.
 """
 
 from typing import Final

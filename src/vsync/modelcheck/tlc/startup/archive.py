@@ -45,11 +45,14 @@ _FILE: Final = "classes.jsa"
 _REFUSED: Final = 1
 """The exit code of a JVM that cannot do what its options ask. An empty archive in the cache records that."""
 _asked: set[str] = set()
-"""The archives that this process has already asked for."""
+"""The names of the archives that this process has already tried to prepare."""
 
 
 def archive_options(java: Path, jar: Path, scratch: Path) -> tuple[str, ...]:
-    """Copies the archive into `scratch`, if there is one, and returns the options with which a JVM uses it."""
+    """Copies Java's archive of TLC's classes from the cache into `scratch`, and returns the JVM options that use it.
+
+    The result is empty if the cache has no usable archive.
+    """
     name = _entry(java, jar)
     if not name or not cache.restore(name, scratch / _FILE) or not (scratch / _FILE).stat().st_size:
         return ()
@@ -58,7 +61,10 @@ def archive_options(java: Path, jar: Path, scratch: Path) -> tuple[str, ...]:
 
 
 def prepare_archive(java: Path, jar: Path, options: Sequence[str], stop: threading.Event | None) -> None:
-    """Makes the archive if it is due, which takes about two seconds. `options` are those of a brief run's JVM."""
+    """Builds Java's archive of TLC's classes and caches it, if it is missing and `cache.is_due` says so.
+
+    Building takes about two seconds. `options` are the JVM's options for a short run.
+    """
     name = _entry(java, jar)
     if not name or name in _asked:
         return
@@ -69,7 +75,11 @@ def prepare_archive(java: Path, jar: Path, options: Sequence[str], stop: threadi
 
 
 def _entry(java: Path, jar: Path) -> str:
-    """Returns the name of the archive in the cache; empty for another TLC, or for a script in the place of Java."""
+    """Returns the name under which the cache stores the class archive for this Java and this jar.
+
+    The name is empty if no archive can be used: when the jar is not the bundled TLC, or `java` is only a wrapper
+    script.
+    """
     library = jvm_library(java)
     if not library or not is_repaired(jar):
         return ""
@@ -80,14 +90,15 @@ def _entry(java: Path, jar: Path) -> str:
         sizes = [path.stat().st_size for path in (Path(library), home / "lib" / "modules")]
     except OSError:
         return ""
-    # It has no path, so all installations with the same Java share it. Java itself compares its exact build.
+    # The name depends on no path, so installations with the same Java share an archive. Java checks its exact build.
     return cache.entry_name("archive", repairs_entry().encode(), release, str(sizes).encode(), recipe)
 
 
 def _made(java: Path, jar: Path, options: Sequence[str], stop: threading.Event | None) -> bytes:
-    """Returns a new archive; empty if this Java cannot make one, or cannot use it in another folder, like Java 17.
+    """Builds Java's archive of the classes that TLC loads for a sample model, and returns its content.
 
-    Raises EngineError or OSError if the attempt was cut short.
+    The result is empty if this Java cannot build an archive, or cannot use it from another folder, like Java 17. Raises
+    EngineError or OSError if the attempt was cut short.
     """
     engine = EngineRun(engine="TLC", subject="a sample model", program="a Java runtime", stop=stop)
     with scratch_directory("vsync-tlc-") as scratch:

@@ -1,8 +1,8 @@
-"""A few files in `~/.cache/vsync/tlc`, or below `XDG_CACHE_HOME`, which anybody may delete at any time.
+"""A small cache of files in `~/.cache/vsync/tlc`, or below `XDG_CACHE_HOME`, which may be deleted at any time.
 
-The name of an entry is a digest of all that it is made from, so no entry is ever stale. Its file begins with a checksum
-of that name and of the content, and is replaced in one step. Entries are code that Java runs, so a folder or a file
-that another user could write is never read. No function here raises OSError: the entry is just missing.
+The name of an entry is a digest of all its inputs, so no entry is ever stale. An entry's file begins with a checksum of
+the name and the content, and is replaced atomically. Entries are code that Java runs, so a folder or a file that
+another user could write is never read. No public function here raises OSError: the entry just counts as missing.
 """
 
 import contextlib
@@ -16,21 +16,24 @@ from pathlib import Path
 from typing import Final
 
 FILES_MAX: Final = 8
-"""Those that were used last are kept. An archive has about 20 MB, and the other files less than one."""
+"""How many files the cache retains, the most recently used first.
+
+An archive has about 20 MB, other files under 1 MB.
+"""
 RETRY_SECONDS: Final = 120
-"""How long no other command tries to make an entry, after one has begun. That one may be interrupted."""
+"""How long other commands refrain from building an entry after one command has begun, which may get interrupted."""
 _CHECKSUM_BYTES: Final = 4
 _CHUNK_BYTES: Final = 256 * 1024
 
 
 def entry_name(kind: str, *sources: bytes) -> str:
-    """Returns the name of an entry that is made from these sources."""
+    """Returns the name of a cache entry, which consists of `kind` and a digest of the entry's inputs, `sources`."""
     digests = b"".join(hashlib.sha256(source).digest() for source in sources)
     return f"{kind}-{hashlib.sha256(digests).hexdigest()[:32]}"
 
 
 def has(name: str) -> bool:
-    """Whether there is such an entry. Only `restore` finds out if it is intact."""
+    """Returns whether the cache has an entry of this name. Only `restore` checks that the entry is intact."""
     try:
         return (_folder() / name).is_file()
     except OSError:
@@ -38,7 +41,10 @@ def has(name: str) -> bool:
 
 
 def restore(name: str, target: Path) -> bool:
-    """Copies an entry to `target`, and returns whether it was there and intact. If not, there is no `target`."""
+    """Copies the cache entry `name` to the file `target`, and returns whether the entry existed and was intact.
+
+    If the result is False, `target` does not exist afterwards.
+    """
     with contextlib.suppress(OSError):
         entry = _folder() / name
         if _copy_checked(entry, target):
@@ -52,7 +58,10 @@ def restore(name: str, target: Path) -> bool:
 
 
 def store(name: str, content: bytes) -> None:
-    """Adds an entry, and removes the oldest files beyond `FILES_MAX`, also those that a killed command has left."""
+    """Adds an entry to the cache, and removes the least recently used files beyond `FILES_MAX`.
+
+    That also removes, in time, the partial files that a killed command has left.
+    """
     with contextlib.suppress(OSError):
         folder = _folder()
         descriptor, partial = tempfile.mkstemp(prefix="partial-", dir=folder)
@@ -68,11 +77,13 @@ def store(name: str, content: bytes) -> None:
 
 
 def is_due(name: str) -> bool:
-    """Whether the caller should make a missing entry that is expensive. Each command asks at most once.
+    """Returns whether the caller should now build the missing cache entry `name`, which is expensive.
 
-    The first only leaves a request, since on a host that is used once, as in CI, the entry would never pay off. The
-    second gets True, and dates the request into the future. So commands that run at the same time do not all make the
-    entry, and if it cannot be made or stored, they do not all try.
+    Each vsync command calls this at most once for an entry. The first command gets False, and only leaves a marker
+    file. On a host that is used once, as in CI, building the entry would never pay off.
+
+    The second command gets True, and further commands get False for `RETRY_SECONDS`. So concurrent commands do not all
+    build the entry, nor do they all try if it cannot be built or stored.
     """
     try:
         request, now = _request_for(name), time.time()
@@ -93,7 +104,10 @@ def _request_for(name: str) -> Path:
 
 
 def _folder() -> Path:
-    """Returns the folder of the cache, which it makes if need be. Raises OSError if there is no private one."""
+    """Returns the folder of the cache, and creates it if necessary.
+
+    Raises OSError if there is no such folder that only this user can write.
+    """
     folder = Path(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "vsync", "tlc")
     if not folder.is_absolute():
         raise FileNotFoundError("the user has no home folder")
@@ -109,12 +123,18 @@ def _folder() -> Path:
 
 
 def _is_private(status: os.stat_result, forbidden: int = stat.S_IWGRP | stat.S_IWOTH) -> bool:
-    """Whether only this user can write it. Windows has no such bits, and keeps others out of a user's profile."""
+    """Returns whether this user owns the file with this `status`, and the file has none of the `forbidden` permissions.
+
+    The result is always True on Windows, which has no such bits, and keeps others out of a user's profile.
+    """
     return not hasattr(os, "geteuid") or (status.st_uid == os.geteuid() and not status.st_mode & forbidden)
 
 
 def _copy_checked(entry: Path, target: Path) -> bool:
-    """Copies the content of an entry, and returns whether it can be trusted."""
+    """Copies the content of a cache entry to `target`, and returns whether the copy can be trusted.
+
+    That requires a correct checksum, and that no other user can write the entry's file.
+    """
     if not entry.is_file():  # opening a pipe would block
         return False
     with entry.open("rb") as source, target.open("wb") as copy:
