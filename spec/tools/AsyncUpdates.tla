@@ -12,8 +12,9 @@
 (* member applies x first. The two updates need not commute.                *)
 (*                                                                          *)
 (* A holder that crashes or is excluded may lose its last multicasts, even  *)
-(* its V. The survivors agree on which are lost, and learn of the failure   *)
-(* only after the others. The semaphore then passes to the next in line.    *)
+(* its V. The survivors agree on which are lost. Each survivor delivers the *)
+(* remaining ones before it learns of the failure. The semaphore then       *)
+(* passes to the next in line.                                              *)
 (*                                                                          *)
 (* The semaphore has one permit, which the failure of its holder frees.     *)
 (* Nobody revokes it, and no session holds it. Only the holder sends        *)
@@ -73,11 +74,11 @@ MayAnswer(m, p) ==
     /\ m \in Survivors /\ (p \in Member => m = p)
     /\ past[p] \subseteq delivered[m]
 
-(* What is not lost if the processes Q fail: all that another process knows *)
-(* of, each P that has been delivered anywhere, since P is uniform, and all *)
-(* that has outlasted an earlier failure.                                   *)
+(* The messages that are not lost if the processes Q fail. A message is     *)
+(* kept if a survivor knows of it, or if an earlier failure has kept it. A  *)
+(* P is also kept if any member has delivered it, because P is uniform.     *)
 Kept(Q) ==
-    WithCauses(UNION {past[p] : p \in Survivors \ Q}
+    WithCauses((UNION {past[p] : p \in Survivors \ Q})
                \cup {order[i] : i \in DOMAIN order}
                \cup {Notice(p) : p \in Process \ Survivors})
 
@@ -96,8 +97,8 @@ Multicast(p, kind) ==
     /\ past' = [past EXCEPT ![p] = @ \cup {NextMessage(p, kind)}]
     /\ UNCHANGED <<delivered, order, line, replica>>
 
-(* Member m delivers message x. That is a part of the three actions by      *)
-(* which it handles a message.                                              *)
+(* Member m delivers message x. This is the common part of the actions      *)
+(* Enqueue, Apply and Dequeue.                                              *)
 Deliver(m, x) ==
     /\ m \in Survivors /\ x \notin delivered[m] /\ ~ IsLost(x) /\ IsInOrder(m, x)
     /\ delivered' = [delivered EXCEPT ![m] = @ \cup {x}]
