@@ -121,7 +121,8 @@ HasStoppedGranting(s, k) == installed[s] > k \/ (installed[s] = k /\ accepted[s]
 
 (* A site that is behind may still grant in an earlier view k. But the      *)
 (* majority that ended view k has stopped, and its grants are older than    *)
-(* the next view. Each quorum of grants of view k contains one of those.    *)
+(* the next view. Each quorum of grants of view k contains such an old      *)
+(* grant.                                                                   *)
 EarlierGrantsAreOld ==
     \A a \in Running :
         LET recent == {m \in GrantsTo(a) : ~ NobodyProposesOut(a, m.left)}

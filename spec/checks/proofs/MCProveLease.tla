@@ -47,10 +47,10 @@ Present ==
 
 (* The relation `outlasts` needs a history. If the asker's clock runs fast, *)
 (* a promise may come to outlast a further moment by luck, and the proof    *)
-(* does not count on that. So a promise outlasts the moments that lay ahead *)
-(* when it was made, until these pass. But a pair is in the relation only   *)
-(* while the inequality is really true. If a tick made it false, the pair   *)
-(* would be missing, and the tick would be no step of the proof.            *)
+(* does not count on that. So a site and a moment enter the relation only   *)
+(* when the site makes a full promise, and leave it when the moment passes. *)
+(* We also remove the pair if Outlasts is false. The proof's Tick never     *)
+(* does that, so TLC would report a tick that breaks the inequality.        *)
 Outlasting(earlier) ==
     {x \in SiteAndMoment :
         /\ x \in earlier \/ promises[x[1]][x[2][1]] = PromiseTo(x[2][1])

@@ -240,7 +240,7 @@ class Member:
         self.test.reached("marker")
 
     def notice_standstill(self):
-        """Only a standstill and an update of its own make a replica count as unchanged."""
+        """Tell a standstill if `changed_at` has become 0. Its only other cause, an update of its own, has a spy."""
         if self.was_changed and not self.replica.changed_at:
             self.test.tell("StandStill", p=self.p, k=self.before_marker)
         self.note_changes()

@@ -22,11 +22,8 @@ from vsync.tools.members import prefetch
 
 MEMBERS = (1, 2)
 JOINER = 3
-ITEMS = (
-    "numbers",
-    "twin",
-    "plain",
-)  # all get the same updates. The module follows the first; the last has no snapshots
+# All items get the same updates. The module follows the first, and the last has no snapshots.
+ITEMS = ("numbers", "twin", "plain")
 ANSWER_SECONDS = 1
 IDLE_SECONDS = 3
 ROUNDS_MAX = 3

@@ -52,7 +52,7 @@ class DrivenSickness(SickNodes):
     # -- Slow disks -----------------------------------------------------------------------------
 
     def a_slow_member_leaves_twice(self, p, q, r):
-        """Its first probation begins again after a relapse. Its second is twice as long, which q does not know."""
+        """A relapse restarts its first probation. The second is twice as long, although q has lost its record."""
         self.leave_for_a_slow_disk(p)
         self.wait(3)
         assert self.shown_as_sick() == {p: "slow_disk"}
