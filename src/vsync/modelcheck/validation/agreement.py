@@ -41,17 +41,21 @@ OnSteps = Callable[[int, int], None]
 BATCH_MAX: Final = 125
 """The most traces in a batch. Large batches are faster; with small ones, less work is lost on Ctrl-C."""
 BATCH_MIN: Final = 20
-"""The fewest traces in a batch, because each starts TLC several times, which takes seconds."""
+"""The smallest number of traces for which another batch pays off. Each batch starts TLC several times."""
 
 
 @attrs.frozen(kw_only=True)
 class SpecCheckResult:
-    """TLC's verdict on one trace.
+    """TLC's verdict on one trace: whether the guarantees hold, and whether the specification allows each step.
 
-    `service` is the verdict on the service events, and `protocol` the one on the protocol events. `protocol` is None if
-    there are none, or if they cannot be checked; `unusable` is then the reason, and `lacks_log` says whether that is
-    a missing file `*.steps`. In that case, `protocol` is the verdict on the steps that do not need it.
-    `lacks_site` says that the log of a site is missing. `protocol` is then the verdict up to its first packet.
+    Attributes:
+        service: The verdict on the service events, which are the views, multicasts and deliveries.
+        protocol: The verdict on the protocol steps. None if the trace has none, or if none can be checked.
+        unusable: Why some or all protocol steps cannot be checked, or an empty string.
+        lacks_log: Whether that reason is a node's missing file `*.steps`. `protocol` is then the verdict on the steps
+            that do not need the file.
+        lacks_site: Whether that reason is the missing log of a site. `protocol` is then the verdict on the steps before
+            the first packet from that site arrives.
     """
 
     service: TlcCheckResult
@@ -67,13 +71,16 @@ class SpecCheckResult:
 
     @property
     def rejection(self) -> str:
-        """The first step that the specification forbids; empty if it allows all."""
+        """A description of the first step that the specification forbids, or an empty string if it allows all steps."""
         if self.protocol is None or self.protocol.accepted:
             return ""
         return f"{self.protocol.module} does not allow line {self.protocol.line}: {self.protocol.reason}"
 
     def told(self, file: str = "", first_lines: Mapping[str, int] | None = None) -> list[str]:
-        """Returns the report of the rejected step, if there is one. See `ProtocolResult.told`."""
+        """Returns the lines of the report on the rejected step, or an empty list if no step is rejected.
+
+        The arguments say how to name lines of the trace, as for `ProtocolResult.told`.
+        """
         return self.protocol.told(file, first_lines) if self.protocol else []
 
     @property
@@ -83,7 +90,10 @@ class SpecCheckResult:
         return tuple(dict.fromkeys((*self.service.warnings, *of_steps)))
 
     def disagreement(self, check_result: CheckResult | TlcCheckResult) -> str:
-        """Returns how TLC's verdict differs from that of the Python checker; empty if they agree."""
+        """Describes how TLC's verdict differs from `check_result`, the verdict of the Python checker.
+
+        Returns an empty string if they agree. A forbidden step in a trace whose guarantees hold is a disagreement too.
+        """
         differences = disagreement(check_result, self.service)
         if differences:
             return f"the Python checker and TLC disagree: {differences}"
@@ -160,15 +170,24 @@ def checked_by_spec(
     prefix: int | None = None,
     on_steps: OnSteps = lambda found, accepted: None,
 ) -> Generator[tuple[int, SpecCheckResult], None, None]:
-    """Yields TLC's verdicts on the traces in files as they become known, each with the index of its file.
+    """Checks the traces in files with TLC, and yields each verdict as soon as it is known, with the index of its file.
 
-    `cores` is the number of cores to use, all if None. `on_done` gets the number of traces that are done; each trace is
-    counted twice, for its service and its protocol events. `on_evaluated` gets, from any thread, the expressions of the
-    specification that protocol events exercise. Setting `stop`, from another thread or a signal handler, ends the
-    checking. All runs of TLC have ended when this function returns. Raises InputError if a trace cannot be used, and
-    EngineError if TLC gives no complete verdicts. `chosen` has the service events to check of each file, if not all. Of
-    the protocol events, only those in the first `prefix` lines of each run are checked. `on_steps` is as for
-    `check_protocol_with_tlc`.
+    All runs of TLC have ended when the generator ends.
+
+    Args:
+        paths: The files of the traces.
+        cores: The number of cores to use, or None for all.
+        on_done: Called with the number of further traces that are done. Each trace is counted twice, once for its
+            service events and once for its protocol events.
+        on_evaluated: Called from any thread with the expressions of the specification that the steps have exercised.
+        stop: Ends the checking when another thread or a signal handler sets it.
+        chosen: For each file, the service events to check. By default, all are checked.
+        prefix: If given, only the protocol events in this many first lines of each run are checked.
+        on_steps: Reports progress, as for `check_protocol_with_tlc`.
+
+    Raises:
+        InputError: If a trace cannot be used.
+        EngineError: If TLC gives no complete verdicts.
     """
     cores = max(1, cores or usable_cores())
     stop = stop or threading.Event()
@@ -231,7 +250,11 @@ def _check_protocol(
     *,
     with_lifecycle: bool = True,
 ) -> list[tuple[ProtocolResult | None, str | InputError]]:
-    """Returns for each file the verdict on its protocol events, if any, or the reason why they cannot be checked."""
+    """Checks the protocol steps of traces with TLC, and returns a pair for each file.
+
+    The pair has the verdict, which is None if no step was checked, and the reason why steps could not be checked, which
+    is normally empty. With `with_lifecycle=False`, the steps of Lifecycle are left unchecked.
+    """
     from vsync.modelcheck.validation.protocol import (
         check_protocol_with_tlc,  # only here, because it imports all the protocols
     )
@@ -290,12 +313,15 @@ def _check_protocol(
 
 
 def _unless_of_lifecycle(line: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Returns a step of Lifecycle without its node, so that it counts as not checked, and any other line as it is."""
+    """Strips a step of Lifecycle down to its action, so that it counts as not checked. Other lines are unchanged."""
     return {"action": line["action"]} if str(line.get("action")).startswith("Lifecycle!") else line
 
 
 def _missing_argument(path: Path | str) -> str:
-    """Says which step is the first to lack an argument of its action, if any does. TLC would name no line."""
+    """Returns an error message for the first step in a trace that lacks an argument, or else an empty string.
+
+    TLC would fail on such a step too, but would not name the line.
+    """
     import vsync.site.linked_site  # noqa: F401 (registers the actions)
 
     with open_trace(path) as reader:
@@ -309,7 +335,11 @@ def _missing_argument(path: Path | str) -> str:
 
 
 def _with_line_of_file(problem: InputError, numbers: Sequence[Sequence[int]]) -> str:
-    """Returns the error of a writer, which counts the lines of the run, with the line number in its only file."""
+    """Returns the message of `problem`, with its line number changed from that in the run to that in the file.
+
+    The two can differ, because the steps are reordered for the check. `numbers[0]` has the file's line number for each
+    line of the run.
+    """
     if not numbers:  # no writer has got the run
         return str(problem)
     place = r"^((?:\w+ does not allow )?line )(\d+)"
@@ -317,7 +347,11 @@ def _with_line_of_file(problem: InputError, numbers: Sequence[Sequence[int]]) ->
 
 
 def _as_in_file(check_result: ProtocolResult, path: Path | str, numbers: Sequence[int]) -> ProtocolResult:
-    """Returns the verdict with the line numbers of the file, where blank lines count, and the names of its header."""
+    """Adapts the verdict on a rejected run to the file from which the run was read.
+
+    Line numbers are mapped through `numbers`, which has the file's line number for each line of the run. The report
+    also gets the names from the file's header.
+    """
     if check_result.line is None:
         return check_result
     check_result = attrs.evolve(check_result, line=numbers[check_result.line - 2])

@@ -27,17 +27,17 @@ OPERATORS: Final = {
     "Groups": ("Record", "Shown", "Unsaid"),
     "StateTransfer": ("Updates",),
 }
-#: Those among them that are actions.
+#: The `OPERATORS` that are actions.
 _ACTIONS: Final = ("Record",)
-#: TLC treats a LET like an argument. These operators begin with an expensive one, on one line, which is bound instead.
+#: TLC also evaluates a LET at each use. These operators begin with an expensive one-line LET, which is bound instead.
 _LETS: Final = {"Unsaid": re.compile(r"\s*LET said *== (.*)\n\s*\w+\(\w+\) *==")}
-#: The lines that a copy has more than its original: the head of an operator, and the end of its set.
+#: Matches the lines that the rewriting adds to a module: the new head of an operator, and the end of its set.
 _ADDED: Final = re.compile(r"CHOOSE result_ \\in \{\($|_\} :$|^ \) : .*\} : TRUE")
 _PLACE: Final = re.compile(r"(?<=[Ll]ine )(\d+)(, col\w* \d+ to line )(\d+)(, col\w* \d+ (?:of module|in) (\w+))")
 
 
 def with_arguments_bound(module: Module) -> str:
-    """Returns the text of a module, in which its `OPERATORS` evaluate each argument once."""
+    """Returns the text of `module`, rewritten so that the operators in `OPERATORS` evaluate each argument only once."""
     text = module.text
     for definition in reversed([*module.definitions.values()]):
         if definition.name not in OPERATORS.get(definition.module, ()):
@@ -60,7 +60,10 @@ def with_arguments_bound(module: Module) -> str:
 
 
 def line_in_original(copy: Path, line: int) -> int:
-    """Returns where a line of TLC's copy of a module is in the specification. The copy need not exist."""
+    """Converts a line number in TLC's rewritten `copy` of a module into the line number in the original module.
+
+    If the module has no rewritten copy, the number is returned unchanged.
+    """
     if copy.stem not in OPERATORS or not copy.exists():
         return line
     before = copy.read_text(encoding="utf-8").splitlines()[: line - 1]
@@ -68,7 +71,10 @@ def line_in_original(copy: Path, line: int) -> int:
 
 
 def with_original_lines(message: str, copies: Path) -> str:
-    """Returns a message of TLC with the lines of the specification in place of those in the folder `copies`."""
+    """Returns a message of TLC with its line numbers converted, so that they refer to the original specification.
+
+    `copies` is the folder with the rewritten modules that TLC has read.
+    """
 
     def original(place: re.Match[str]) -> str:
         first, between, last, rest, module = place.groups()

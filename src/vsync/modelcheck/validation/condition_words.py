@@ -1,12 +1,12 @@
-"""Says what the specification has in place of a rejected step.
+"""Explains in English why the specification rejects a recorded step, and what it demands instead.
 
-The sentence follows from the operator of the false condition and from its values, so no conjunct has a text of its own.
-The legend quotes the comments on the definitions and variables that the sentence names.
+The sentence is built from the operator of the false condition and from its values, so no condition needs a text of its
+own. A legend then quotes the specification's comments on the definitions and variables that the sentence names.
 
-Two mistakes about packets have words of their own, because their conditions would mislead:
+Two mistakes about packets get special sentences, because their conditions would mislead:
 
-- A step takes a packet that is not in its channel. TLC stops at the receiver, but the mistake may be the sender's.
-- A step sends to other nodes than its action does. The Trace modules compare that like a variable, but it is none.
+- A step receives a packet that is not in its channel. TLC stops at the receiver, but the mistake may be the sender's.
+- A step sends to other nodes than its action does. The Trace modules compare the recipients as if they were a variable.
 
 Spec: the Trace modules.
 """
@@ -28,12 +28,12 @@ from vsync.modelcheck.tlc.facts import Call, Obstacle, Term
 from vsync.modelcheck.validation.step_values import VALUE_LENGTH_MAX, StepValues, contrast, words_for
 
 FACTS_MAX: Final = 3
-"""How many values a sentence has."""
+"""The largest number of values that one sentence mentions."""
 LEGEND_MAX: Final = 5
 NAME_LENGTH_MAX: Final = 40
-"""A parameter with a longer value keeps its name."""
+"""The length in characters up to which a value is shown in place of its parameter's name."""
 RECIPIENTS: Final = "recipients"
-"""The `variable` of an obstacle about the recipients of a step."""
+"""The value of `Obstacle.variable` that means that a step has sent its packets to the wrong recipients."""
 
 _RELATIONS: Final = {
     "=": "is", "/=": "is not", "\\in": "is in", "\\notin": "is not in", "\\subseteq": "is a part of",
@@ -44,7 +44,7 @@ _RECORDED: Final = re.compile(r"(?:e|line)\.(\w+)")
 #: The comments in these modules are about how the protocols are connected, and not about their rules.
 _CONNECTING: Final = ("Trace", "System")
 _EMPTY: Final = ("{}", "<<>>")
-#: The heading of a section, an aside, and a sentence that refers to the numbered steps in the head of its module.
+#: Matches sentences that say nothing out of context: a heading, an aside, or a reference to a module's numbered steps.
 _SAYS_NOTHING_ALONE: Final = re.compile(r"\w+\.$|\(|.*\bstep \d")
 #: The ways in which an action asks for a packet. Their groups are the sender and the receiver.
 _POSITIONS: Final = re.compile(r"DOMAIN net\[([\w.]+)\]\[([\w.]+)\]|Arriving\(net, ([\w.]+), ([\w.]+)\)")
@@ -54,14 +54,17 @@ _TYPE_OF_NEXT: Final = re.compile(r"net\[([\w.]+)\]\[([\w.]+)\]\[\w+\]\.type = \
 
 @attrs.frozen(kw_only=True)
 class MissingPacket:
-    """A packet that a step takes, although it is not the next in its channel. `sender` is empty if unknown."""
+    """A packet that a rejected step receives, although the packet is not next in its channel.
+
+    `sentence` says so to the user. `sender` is the packet's sender, or empty if the sender is unknown.
+    """
 
     sender: str
     sentence: str
 
     @property
     def suspicion(self) -> str:
-        """A sentence on the sender's part."""
+        """A sentence that warns that the mistake may be the sender's, and not the receiver's."""
         return (
             f"The mistake may be at {self.sender or 'the sender'}, if it has left out the step that sends the packet."
         )
@@ -69,10 +72,10 @@ class MissingPacket:
 
 @attrs.frozen
 class ConditionTeller:
-    """Tells the obstacles of one step.
+    """Explains in English the false conditions (obstacles) that make the specification reject one recorded step.
 
-    `action` is that of its line, and `actors` are the addresses of who takes it. `names_sender` says whether the line
-    has the sender of a packet.
+    `action` is the recorded action. `actors` are the addresses of the process, site and node that take the step.
+    `names_sender` says whether the trace records who sent the packet that the step receives.
     """
 
     modules: Mapping[str, Module]
@@ -82,11 +85,13 @@ class ConditionTeller:
     names_sender: bool = False
 
     def missing_packet(self, obstacle: Obstacle) -> MissingPacket | None:
-        """Returns the packet that the step lacks, if that is the obstacle."""
+        """Returns the packet that is missing if `obstacle` says that the step's packet is not in its channel, else
+        None.
+        """
         return _missing_packet(obstacle, self.values, names_sender=self.names_sender)
 
     def sentences(self, obstacles: Sequence[Obstacle]) -> list[str]:
-        """Returns what the specification has instead of the step."""
+        """Returns sentences that say which conditions the step violates, or which of its results are wrong."""
         variables = [each for each in obstacles if each.variable and each.sides]
         sentences = [self._of_condition(each) for each in obstacles if each not in variables]
         for place, each in enumerate(variables):
@@ -94,7 +99,10 @@ class ConditionTeller:
         return [*sentences, *self._change([each for each in variables if each.variable != RECIPIENTS])]
 
     def legend(self, obstacles: Sequence[Obstacle], sentences: str) -> list[str]:
-        """Returns the comments on the definitions that have the conditions, and on what the sentences quote."""
+        """Returns the lines of a legend, which explains the names in `sentences` by the specification's comments.
+
+        The legend also covers the definitions that contain the false conditions, `obstacles`.
+        """
         entries: dict[str, str] = {}
         quoted = re.findall(r"(?<![.\w\"])[A-Za-z]\w*", " ".join(re.findall(r"`[^`]*`", sentences)))
         for obstacle in obstacles:
@@ -119,14 +127,14 @@ class ConditionTeller:
         return f"The specification allows that only if {demand}." + (f" But {'; '.join(facts)}." if facts else "")
 
     def _of_variable(self, obstacle: Obstacle) -> str:
-        """The step is possible, but the trace has another result."""
+        """Describes a variable whose recorded value after the step differs from the value in the specification."""
         if clause := _wrong_recipients(obstacle, self.values):
             return clause
         specified, recorded = (self.values.value(each.value, obstacle.variable) for each in obstacle.sides)
-        # A condition on all sites fails for one of them, which is the only name in it besides that of the actor.
+        # If a condition on all sites fails, the culprit is the only name in the condition besides the actor's.
         keys = {self.values.words(value) for key, value in obstacle.names.items() if len(key) == 1}
         others = [key for key in keys if key in self.values.steps.names and key not in self.actors]
-        # And one on all fields of a record for one of those.
+        # If a condition on all fields of a record fails, the variable `name` has the culprit.
         fields = [value.strip('"') for key, value in obstacle.names.items() if key == "name"]
         subject = f"its `{'.'.join(dict.fromkeys([obstacle.variable, *fields]))}`" + (
             f" for {others[0]}" if len(others) == 1 else ""
@@ -134,7 +142,9 @@ class ConditionTeller:
         return f"{subject} is wrong afterwards: {contrast(recorded, specified)}."
 
     def _change(self, variables: Sequence[Obstacle]) -> Iterator[str]:
-        """Yields which side has changed the variables that differ, if only one has."""
+        """Yields a hint if the step changes the differing `variables` only in the trace, or only in the
+        specification.
+        """
 
         def is_unchanged_in(side: int) -> bool:
             pairs = [(each.before, each.sides[side].value) for each in variables]
@@ -150,7 +160,10 @@ class ConditionTeller:
             yield f"In the specification this step changes {them}, and in the trace it does not."
 
     def _of_argument(self, obstacle: Obstacle) -> str:
-        """An argument of the step is compared with what it should be. Returns nothing for any other equation."""
+        """Describes a false equation that compares a recorded argument of the step with its correct value.
+
+        Returns an empty string for any other equation.
+        """
         for own, other in (obstacle.sides, obstacle.sides[::-1]):
             names = [field[1] for each in _parts(own) if (field := _RECORDED.fullmatch(each))]
             if len(names) < len(_parts(own)) or _RECORDED.fullmatch(other.text):
@@ -164,7 +177,9 @@ class ConditionTeller:
         return ""
 
     def _demand(self, obstacle: Obstacle) -> tuple[str, list[str]]:
-        """Returns a condition in words, and the facts that make it false."""
+        """Returns the English for what a false condition demands, and clauses that give the values which make it
+        false.
+        """
         operator, operands = obstacle.operator, obstacle.operands
         others = (term for term in obstacle.terms if term not in operands and term.text not in obstacle.names)
         facts = [fact for term in others if term.text != obstacle.text for fact in self._fact(term, obstacle)]
@@ -192,25 +207,37 @@ class ConditionTeller:
     # -- parts of sentences
 
     def _asked(self, obstacle: Obstacle) -> list[Term]:
-        """Returns the operands that keep their text. One does at least, or it would read "only if n1 is not n1"."""
+        """Returns the operands of a false comparison that a sentence should quote as text, and not replace by values.
+
+        If any operand has a name, at least one is quoted. Otherwise the sentence could read "only if n1 is not n1".
+        """
         named = [term for term in obstacle.operands if term.text not in (term.value, *_EMPTY)]
         longest = sorted(named, key=lambda term: -len(term.text))[:1]
         return [term for term in named if not self._is_given(term, obstacle)] or longest
 
     def _is_given(self, term: Term, obstacle: Obstacle) -> bool:
-        """Whether the value of an operand says more than its text, which is made of parameters."""
+        """Returns whether a sentence should show the value of the operand `term` instead of its text.
+
+        That is so if the text consists only of parameters, and the value is short and is not a bare number.
+        """
         words = self.values.words(term.value, term.text)
         is_of_names = all(part in obstacle.names or part.partition(".")[0] in obstacle.names for part in _parts(term))
         return is_of_names and not words.isdecimal() and len(words) <= NAME_LENGTH_MAX
 
     def _fact(self, term: Term, obstacle: Obstacle, subject: str = "") -> Iterator[str]:
-        """Yields the value of a term, unless it or its text is long."""
+        """Yields a clause such as "`count` is 3" for `term`, unless its text or its value is too long to show.
+
+        `subject`, if given, is used instead of the term's text.
+        """
         words = self.values.words(term.value, term.text)
         if len(words) <= VALUE_LENGTH_MAX and (subject or len(term.text) <= 2 * NAME_LENGTH_MAX) and words != "?":
             yield f"{subject or self._quoted(term.text, obstacle)} is {'empty' if words in _EMPTY else words}"
 
     def _quoted(self, text: str, obstacle: Obstacle) -> str:
-        """Returns an expression with short values in place of its parameters, unless no name would be left."""
+        """Formats the expression `text` for a sentence, with short values filled in for its parameters.
+
+        The values are not filled in if no name would be left. A long expression becomes "the condition below".
+        """
 
         def value(name: re.Match[str]) -> str:
             words = self.values.words(obstacle.names[name[0]], name[0]) if name[0] in obstacle.names else ""
@@ -223,7 +250,10 @@ class ConditionTeller:
     # -- the legend
 
     def _entries(self, obstacle: Obstacle, quoted: Collection[str]) -> Iterator[tuple[str, str]]:
-        """Yields names with the comments on them, of which some are empty."""
+        """Yields the entries of the legend for one obstacle, each as a name and its comment, which may be empty.
+
+        `quoted` has the names that the report's sentences mention.
+        """
         if module := self.modules.get(obstacle.module):
             beside = module.text.split("\n")[obstacle.line - 1].partition("\\*")[2]
             yield "The condition", filled(beside.strip(), self._short(obstacle.names))
@@ -244,7 +274,10 @@ class ConditionTeller:
             yield (f"`{own[1]}`", own[2]) if own else (f"`{name}`", meanings[name])
 
     def _entry(self, definition: Definition, call: Call, *, is_action: bool = False) -> tuple[str, str]:
-        """Returns the call of a definition, and its comment. The first sentence on the action has been said."""
+        """Returns one entry of the legend: the text of a call, and the beginning of the comment on its definition.
+
+        With `is_action`, the comment's first sentence is skipped, because the report has already used that sentence.
+        """
         module, short = self.modules[definition.module], self._short(call.names)
         sentences = sentences_on(definition, module) if is_action or has_own_comment(definition, module) else []
         kept = [each for each in sentences[int(is_action) :][:2] if not _SAYS_NOTHING_ALONE.match(each)]
@@ -257,7 +290,10 @@ class ConditionTeller:
         return {name: each for name, each in words.items() if _is_short(each)}
 
     def _meanings(self, obstacle: Obstacle) -> dict[str, str]:
-        """Returns the comments on the variables that the module of the action, or that of the condition, can see."""
+        """Returns the specification's comment on each variable, by name.
+
+        This covers the variables that are visible in the module of the action or in the module of the false condition.
+        """
         meanings: dict[str, str] = {}
         for name in (visible := [self.action.partition("!")[0], obstacle.module]):
             if name in self.modules:
@@ -267,12 +303,15 @@ class ConditionTeller:
 
 
 def _parts(term: Term) -> list[str]:
-    """Returns the parts of a tuple as it is written, or any other text whole."""
+    """Returns the texts of the elements if `term` is written as a tuple, and otherwise a list with its whole text."""
     return term.text[2:-2].split(", ") if term.text.startswith("<<") else [term.text]
 
 
 def _is_short(words: str) -> bool:
-    """Whether a value can stand in the place of a name. A record, or one that TLC could not compute, cannot."""
+    """Returns whether the text of a value is simple enough to be shown in place of a parameter's name.
+
+    It must be short, and neither a record nor the `?` for a value that TLC could not compute.
+    """
     return 0 < len(words) <= NAME_LENGTH_MAX and words[0] not in "[?"
 
 
@@ -280,9 +319,10 @@ def _is_short(words: str) -> bool:
 
 
 def _missing_packet(obstacle: Obstacle, values: StepValues, *, names_sender: bool) -> MissingPacket | None:
-    """Returns the packet that a step lacks, if that is the obstacle.
+    """Returns the packet that is missing if `obstacle` says that a step's packet is not in its channel, else None.
 
-    Unless the recorded step `names_sender`, TLC has tried each channel to the receiver, and the obstacle has any one.
+    `names_sender` says whether the recorded step names the packet's sender. If it does not, TLC has tried each channel
+    to the receiver. The channel in the obstacle is then arbitrary, so no sender is reported.
     """
     if not obstacle.operands:
         return None
@@ -304,7 +344,10 @@ def _missing_packet(obstacle: Obstacle, values: StepValues, *, names_sender: boo
 
 
 def _wrong_recipients(obstacle: Obstacle, values: StepValues) -> str:
-    """Returns how the recipients of a step differ from those of its action; nothing for any other obstacle."""
+    """Describes how the recorded recipients of a step differ from those in the specification.
+
+    Returns an empty string if `obstacle` is not about recipients.
+    """
     if obstacle.variable != RECIPIENTS or not obstacle.sides:
         return ""
     specified, recorded = (_packets_by_node(values.value(side.value)) for side in obstacle.sides)
@@ -320,7 +363,10 @@ def _wrong_recipients(obstacle: Obstacle, values: StepValues) -> str:
 
 
 def _packets_by_node(recipients: Value) -> Counter[str]:
-    """Most Trace modules count the packets for each node, and that of state transfer has a set of nodes."""
+    """Returns how many packets a step sends to each node.
+
+    In most Trace modules, `recipients` already has these counts. For state transfer, it is a set of nodes.
+    """
     if isinstance(recipients, Function):
         return Counter({str(node): count for node, count in recipients.items()})
     return Counter(map(str, recipients)) if isinstance(recipients, frozenset) else Counter()

@@ -27,14 +27,17 @@ from vsync.modelcheck.validation.replacements import edited, unread_edits
 
 MODULE: Final = "TraceStore"
 WATCH: Final = "watch"
-"""The action of an operation whose result is a value that a watch has shown to its process."""
+"""The action of a pseudo-operation, which records that a watch on a key has shown a value to a process."""
 READS: Final = ("read", "get")
 
 OPERATIONS_MAX: Final = 5000
 KEY_OPERATIONS_MAX: Final = 300
-"""Each state of `Store` has all calls so far, so the time for a key grows faster than their number."""
+"""The most operations on one key.
+
+Each state of `Store` has all calls so far, so TLC's time grows more than linearly.
+"""
 CONCURRENT_MAX: Final = 8
-"""The most updates of a key that may run at once and return. Each of them multiplies the states."""
+"""The most successful updates of one key that may overlap in time. Each of them multiplies the number of states."""
 STATES_MAX: Final = 10_000
 TEXT_MAX: Final = 2_000_000
 """The most characters of TLA+ for one history."""
@@ -50,7 +53,10 @@ NARROWED: Final = {
     "Watch": "RecordedWatch",
     "TakeEffect": "Update",
 }
-"""The actions of `Store` that the search tries only where they can succeed, unless an edit lets them allow more."""
+"""The actions of `Store` that TLC tries only where they can succeed, each with the definition that restricts it.
+
+If a user edits such an action to allow more, the search may miss the new behaviors.
+"""
 
 _CONFIGURATION: Final = """\
 CONSTANTS
@@ -88,10 +94,13 @@ class KeyTrace:
 
 @attrs.frozen(kw_only=True)
 class StoreVerdict:
-    """TLC's verdict on a history.
+    """TLC's verdict on whether the specification `Store` allows a history of client operations.
 
-    `unexplained` is the first reply or watch event that no behavior of `Store` has, given the events before it. If
-    there is none, `gave_up` says why the search was not complete, or is empty. `warnings` are TLC's own.
+    Attributes:
+        unexplained: The operation with the first reply or watch event that `Store` cannot produce after the earlier
+            events. None if no violation was found.
+        gave_up: If no violation was found, why the search was incomplete. It is empty after a complete search.
+        warnings: TLC's warnings.
     """
 
     unexplained: Operation | None = None
@@ -103,9 +112,11 @@ class StoreVerdict:
 
 
 def traces_of(history: Iterable[Operation], initial: Any, identity: Callable[[Any], Hashable]) -> list[KeyTrace]:
-    """Returns the trace of each key of a history, whose actions are those of one built-in model, and `WATCH`.
+    """Splits a history of client operations by key, and translates the operations of each key into TLA+.
 
-    `initial` is the first value of each key. `identity` makes values hashable, and equal only if they are the same.
+    The actions must be `WATCH` and those of one built-in sequential model, such as a register or a queue. `initial` is
+    the first value of every key. `identity` maps a value to a hashable one, such that only the same values are equal.
+
     Raises InputError if the history is too large for TLC, or has values with which TLC cannot compute.
     """
     keys: dict[Hashable, list[Operation]] = {}
@@ -129,9 +140,10 @@ def traces_of(history: Iterable[Operation], initial: Any, identity: Callable[[An
 
 
 def check_with_store(histories: Sequence[Sequence[KeyTrace]], *, states_max: int = STATES_MAX) -> list[StoreVerdict]:
-    """Returns a verdict for each history, from one run of TLC. Raises EngineError if TLC gives none.
+    """Checks client histories against `Store` in one run of TLC, and returns a verdict for each history.
 
-    The search for a key gives up after `states_max` states.
+    Each history is a result of `traces_of`. The search for a key gives up after `states_max` states. Raises EngineError
+    if TLC gives no verdict.
     """
     traces = [trace for history in histories for trace in history]
     printed, warnings = _search(traces, states_max) if traces else ("", ())
@@ -159,7 +171,11 @@ def check_with_store(histories: Sequence[Sequence[KeyTrace]], *, states_max: int
 
 
 def warnings_of_edits(verdict: StoreVerdict) -> list[str]:
-    """Returns a clause for each edit of `Store` that may make this verdict wrong, and for each warning of TLC."""
+    """Returns the warnings to show with `verdict`.
+
+    There is one for each of the user's edits of `Store` that the check may have missed, and one for each warning of
+    TLC.
+    """
     warnings = [f"the history was not compared with your edit of {each}" for each in unread_edits(MODULE, REPLACED)]
     if verdict.unexplained:
         for name, by in edited(MODULE, NARROWED).items():
@@ -225,7 +241,10 @@ def _is_pair(value: Any) -> bool:
 
 
 class _Values:
-    """Writes values as pairs of a type and a content. Those that are only ever compared get a number."""
+    """Writes Python values in TLA+, each as a pair of its type and its content.
+
+    A value of a type with which TLC need not compute gets a number as its content, so that it can still be compared.
+    """
 
     def __init__(self, identity: Callable[[Any], Hashable]) -> None:
         self._identity = identity
@@ -254,14 +273,17 @@ def _sequence(items: Iterable[str]) -> str:
 
 
 def _call(action: str, argument: str, result: str | None) -> str:
-    """Returns a call as a TLA+ record. Its `result` is None if it has not returned."""
+    """Returns a client's call as a TLA+ record. `result` is None if the call has not returned."""
     kind = "linearizable" if action in READS else "update"
     returned = "returned |-> FALSE" if result is None else f"returned |-> TRUE, result |-> {result}"
     return f'\n    [op |-> <<"{action}", {argument}>>, kind |-> "{kind}", {returned}]'
 
 
 def _trace(key: Hashable, operations: Sequence[Operation], initial: Any, values: _Values) -> KeyTrace:
-    """All keys share the constant `Initial`, so a first call writes the initial value of this one."""
+    """Translates the operations on one key into a TLA+ record of calls, replies and watch events.
+
+    All keys share the constant `Initial`, so an artificial first call writes this key's value `initial`.
+    """
     calls = [_call("write", values.written(initial), values.written(None))]
     events: list[tuple[float, str, Operation | None]] = [(-2, '<<"call", 1>>', None), (-1, '<<"reply", 1>>', None)]
     for each in sorted(operations, key=lambda each: each.invoked):
@@ -275,7 +297,7 @@ def _trace(key: Hashable, operations: Sequence[Operation], initial: Any, values:
     watched: dict[str | None, list[str]] = {None: []}  # the first client makes the calls, and has no watch
     for each in sorted(operations, key=lambda each: each.completed):
         if each.action == WATCH:
-            if each.process not in watched:  # it has seen the first write, or that could pass for a change
+            if each.process not in watched:  # let it see the initial value, which is no change
                 watched[each.process] = [values.written(initial)]
                 events.append((-0.5, f'<<"watch", {len(watched)}, 1>>', None))
             watched[each.process].append(values.written(each.result))

@@ -105,13 +105,16 @@ SENT_BY: Final = {
 
 
 def senders_for(action: str, modules: Collection[str]) -> list[str]:
-    """Returns the methods that send the packet which an action takes, if their actions are in one of `modules`."""
+    """Returns the names of the Python methods that usually send the packet which the TLA+ `action` receives.
+
+    Only sending actions of the given TLA+ `modules` are considered.
+    """
     senders = (each for each in SENT_BY.get(action, ()) if each.partition("!")[0] in modules)
     return [method for sender in senders for method in methods_of(sender)]
 
 
 def methods_of(action: str, definitions: Iterable[str] = ()) -> list[str]:
-    """Returns the method of an action, and those behind the definitions through which TLC has gone for it."""
+    """Returns the names of the Python methods that implement a TLA+ `action`, and any of the further `definitions`."""
     for module in _MACHINES:
         import_module(f"vsync.{module}")
     methods = [ACTIONS[action]] if action in ACTIONS else []

@@ -1,8 +1,8 @@
-"""Says in words what a process has got, when TLC rejects that: which message was skipped, repeated or changed.
+"""Explains in English which message a process has missed, got twice, or got with changed contents.
 
-TraceContents and Boundary compare digests and queues, so their false condition alone tells a reader little. The
-sentence is made from the rejected step, and from the queues that TLC had before it. If these show nothing wrong, as
-when an edited specification rejects the step, there is no sentence. It has no part in the verdict.
+TraceContents and Boundary compare digests and queues, so their false conditions alone tell a reader little. The
+sentence is built from the rejected step, and from the queues in TLC's state before that step. If these show nothing
+wrong, as when an edited specification rejects the step, there is no sentence. The sentence never affects the verdict.
 
 Spec: TraceContents, Boundary.
 """
@@ -27,7 +27,11 @@ _RELEASING: Final = ("Release", "Deliver", "DeliverReply")
 
 
 def in_words(steps: Steps, index: int, obstacle: Obstacle) -> str:
-    """Returns a sentence on the rejected step with this index; nothing if it is a step of a protocol."""
+    """Returns a sentence that says what a process has wrongly received in the rejected step at `index`.
+
+    `obstacle` is the step's false condition. The result is empty if that condition is not about what a process
+    receives, or if no simple explanation is found.
+    """
     with suppress(InputError, LookupError, TypeError):  # an edited Trace module may have other queues
         if obstacle.module == "TraceContents":
             state = {name: read_value(text) for name, text in obstacle.state.items()}
@@ -76,7 +80,10 @@ def _of_contents(steps: Steps, index: int, state: Mapping[str, Value]) -> str:
 
 
 def _of_reply(steps: Steps, index: int, step: Value, state: Mapping[str, Value]) -> str:
-    """Compares a direct reply with those of its sender that are in flight."""
+    """Explains a rejected delivery of a direct reply: the reply skips an earlier one, is repeated, or was changed.
+
+    The result is empty if the sender's replies in flight show nothing wrong.
+    """
     in_flight = [reply for reply in state["replies"] if reply["sender"] == step["sender"]]
     earlier = (read_value(text) for _, text in islice(steps.steps, index) if '"CallReply"' in text)
     sent = [each["reply"]["digest"] for each in earlier if each["reply"]["sender"] == step["sender"]]
@@ -95,7 +102,11 @@ def _of_reply(steps: Steps, index: int, step: Value, state: Mapping[str, Value])
 
 
 def _of_hand_over(steps: Steps, index: int, got: Value, state: Mapping[str, Value]) -> str:
-    """Compares what a node hands to its process with the events that the site has released."""
+    """Explains why a node should not have passed the event `got` to its process.
+
+    The event is compared with the events that the site has released for the process, which must be passed on in order.
+    The result is empty if that shows nothing wrong.
+    """
     owed: list[tuple[Value, str]] = []
     for event, name in _released(steps, index, state):
         if event == got:
@@ -114,19 +125,28 @@ def _of_hand_over(steps: Steps, index: int, got: Value, state: Mapping[str, Valu
 
 
 def _ever_released(steps: Steps, index: int) -> list[tuple[Value, str]]:
-    """The events that the site has released before a step, each with its name."""
+    """Returns all events that the site has released to the process before the step at `index`, with descriptions."""
     earlier = zip((read_value(text) for _, text in islice(steps.steps, index)), steps.subjects, strict=False)
     return [(step["got"], name) for step, name in earlier if step["action"] in _RELEASING]
 
 
 def _released(steps: Steps, index: int, state: Mapping[str, Value]) -> list[tuple[Value, str]]:
-    """Those of them that still wait. TLC's queue has no names, but it always consists of the latest."""
+    """Returns the events that the site has released, but the node has not yet passed to the process, with descriptions.
+
+    TLC's queue in `state` has no descriptions. But it always consists of the latest events, so its length identifies
+    them.
+    """
     events = _ever_released(steps, index)
     return events[len(events) - len(state["released"]) :]
 
 
 def _is_owed(event: Value, state: Mapping[str, Value]) -> bool:
-    """Spec: TraceContents!IsOwed."""
+    """Returns whether a node must pass `event` on to its process.
+
+    That is so unless the event belongs to a group that the process does not follow.
+
+    Spec: TraceContents!IsOwed.
+    """
     return not event["group"] or event["group"] in state["followed"]
 
 
@@ -160,7 +180,10 @@ def _of_boundary(text: str, obstacle: Obstacle) -> str:
 
 
 def _of_batch(step: Value, queues: Value) -> str:
-    """Compares the multicasts that a site sends with those that its processes have asked for."""
+    """Explains how a batch of multicasts that a site sends differs from what its processes have asked for.
+
+    The result is empty if there is no difference.
+    """
     for (process, number), body in zip(step["ids"], step["bodies"], strict=False):
         own = queues[process]
         if not own["recorded"]:
@@ -181,7 +204,7 @@ def _envelope(multicast: Value) -> str:
 
 
 def _notice(notice: Value) -> str:
-    """A Boundary!Notice in words."""
+    """Describes in English a Boundary!Notice, which is an event that a site passes to one of its processes."""
     what = notice["what"]
     match notice["event"]:
         case "deliver":

@@ -20,13 +20,14 @@ from vsync.traces.calls import GETS_REPLY
 
 Numbered = tuple[int, Line]
 _ASSUMED: Final = "assumed"
-"""The key that marks the crashes which are added here."""
+"""The key that flags a crash as added by this module, and not recorded in a log."""
 
 
 class MissingSite(InputError):
-    """A site has received from one whose log is missing.
+    """Raised when a site has received a packet from another site whose log is missing.
 
-    `before` is how many lines of the run come before that, and `rest` counts the later steps by their modules.
+    `before` is the number of lines of the run that precede that packet's arrival. `rest` counts the remaining steps by
+    their TLA+ modules.
     """
 
     def __init__(self, whose: str, lines: Sequence[Line], before: int) -> None:
@@ -36,16 +37,22 @@ class MissingSite(InputError):
 
 
 def as_one_run(lines: Sequence[Numbered], prefix: int | None = None) -> list[Numbered]:
-    """Returns the lines sorted by their clocks, with the crashes added; unchanged if the steps have no clocks.
+    """Merges the lines of several nodes' logs into one run, by their logical clocks, and adds the sites' crashes.
 
-    With `prefix`, the run ends after so many lines of that order, as if all nodes had been killed at that moment.
-    Raises MissingSite if the log of a site is missing from which others have received packets.
+    If the steps have no clocks, the lines stay in their order. With `prefix`, the run ends after that many lines, as if
+    all nodes had been killed at that moment.
+
+    Raises MissingSite if a site has received packets from a site whose log is missing.
     """
     return next(possible_runs(lines, prefix))
 
 
 def possible_runs(lines: Sequence[Numbered], prefix: int | None = None) -> Iterator[list[Numbered]]:
-    """Yields what `as_one_run` returns, and then the same for each other order that the nodes' starts may have had."""
+    """Merges the lines of several nodes' logs into a run, and yields one such run for each possible order of restarts.
+
+    The logs do not always show in which order the runs of a restarted node took place. The first result is what
+    `as_one_run` returns, and the arguments and errors are the same.
+    """
     if not any("action" in fields and "clock" in fields for _, fields in lines):
         yield list(lines[:prefix])
         return
@@ -63,7 +70,10 @@ def possible_runs(lines: Sequence[Numbered], prefix: int | None = None) -> Itera
 
 
 def may_depend_on(line: Line, site: str) -> bool:
-    """Whether TLC may have rejected a line only because another log lacks its end. `site` wrote that, if any did."""
+    """Returns whether TLC may have rejected `line` only because the end of another log is missing.
+
+    `site` is the site that wrote the truncated log, or an empty string if no site wrote that log.
+    """
     module, _, action = str(line.get("action", "")).partition("!")
     if module == "Durability":
         return action in ("Restart", "Claim", "Raise")  # the steps that are compared with those of other members
@@ -80,12 +90,12 @@ def may_depend_on(line: Line, site: str) -> bool:
 
 
 def is_recorded_step(line: Line) -> bool:
-    """Whether a line is a protocol event that stands in a log."""
+    """Returns whether `line` is a protocol step from a log, and not a service event or a crash that was added later."""
     return "action" in line and _ASSUMED not in line
 
 
 def _by_clock(lines: Sequence[Numbered]) -> list[Numbered]:
-    """Sorts lines by their clocks. Those of a process keep their order, since that is what the process has seen."""
+    """Sorts lines by their logical clocks, but never reorders the lines of one process."""
     latest: dict[str, int] = {}
     clocks = []
     for _, line in lines:
@@ -99,7 +109,10 @@ def _by_clock(lines: Sequence[Numbered]) -> list[Numbered]:
 
 
 def _require_senders(lines: Sequence[Line]) -> None:
-    """Raises MissingSite at the first line that takes a packet of a site, or of a witness, that has no line."""
+    """Raises MissingSite if a step receives a packet from a site that has no line in the run.
+
+    The same applies to a packet from a witness, which answers on behalf of a node's earlier site.
+    """
     witnesses = {line["site"] for line in lines if line.get("action") == "SiteViews!Testify"}
     sites = {site_of_line(line) for line in lines if line.get("action") != "SiteViews!Testify"}
     summoned = set()
@@ -119,7 +132,10 @@ def _require_senders(lines: Sequence[Line]) -> None:
 
 
 def _stops(lines: list[Line]) -> dict[int, list[Line]]:
-    """The crashes of sites and of their processes, by the place of the line that they follow."""
+    """Returns a crash for each site and process whose end is not recorded.
+
+    Each key is the index of the line after which to insert its crashes, which is the last line of their site.
+    """
     last: dict[str, int] = {}
     named: set[str] = set()
     running: dict[str, bool] = {}

@@ -1,4 +1,4 @@
-"""Finds what a run of whole sites contains that TLC's verdict does not cover, as phrases for the report."""
+"""Lists the things in a recorded run that TLC's verdict does not cover, as phrases for the report."""
 
 from __future__ import annotations
 
@@ -10,7 +10,10 @@ from vsync.traces import calls
 
 
 def not_compared(trace: Sequence[Line]) -> Iterator[str]:
-    """Yields the things that processes or sites have received in a run, and that no Trace module compares."""
+    """Yields a phrase for each kind of data in `trace` that TLC does not compare with the specification.
+
+    The report lists these phrases, so that the user knows the limits of the verdict.
+    """
     actions = {str(line.get("action")) for line in trace}
     is_of_nodes = any("clock" in line for line in trace)
     deliveries = [line for line in trace if line.get("event") == "deliver"]
@@ -44,7 +47,10 @@ def not_compared(trace: Sequence[Line]) -> Iterator[str]:
 
 
 def _without_leases(trace: Sequence[Line]) -> list[str]:
-    """The sites that have sent for their processes, which takes a lease, but have no step of Lease."""
+    """Returns the sites whose steps of Lease are missing from the trace.
+
+    These sites have acted for their processes, which requires a lease, but have recorded no step of Lease.
+    """
     serving = {
         line["site"]
         for line in trace

@@ -1,12 +1,12 @@
-"""Chooses the parts of a trace that TLC checks.
+"""Chooses the parts of a trace on which TLC evaluates the guarantees.
 
-TLC's time grows with the fourth power of the number of messages. So a long trace is cut into parts, each with all
-installs, leaves and crashes, and with a few consecutive messages. The messages of the violations that the Python
-checker reports are one more part. If that is still too much, the parts next to view changes have priority. Of a
-run with many groups or processes, a part has only those that its messages concern, and a few more groups.
+TLC's time grows with the fourth power of the number of messages. So a long trace is cut into parts. Each part has all
+installs, leaves and crashes, and a few consecutive messages. The messages of the violations that the Python checker
+reports form one more part. If that is still too much, the parts next to view changes have priority. If a run has many
+groups or processes, a part has only those that its messages concern, and a few more groups.
 
-The formulas cannot be told that an event follows a gap. So TLC takes such events literally, and a guarantee is left out
-if the Python checker finds that this changes the verdict on it.
+A log may have gaps, where events are missing. The Python checker allows for gaps, but the TLA+ formulas cannot. So a
+guarantee is left out if the Python checker finds that ignoring the gaps changes the verdict on that guarantee.
 
 Spec: TraceService.
 """
@@ -33,7 +33,7 @@ WHOLE_MESSAGES_MAX: Final = 100
 PART_MESSAGES: Final = 20
 MEMBERSHIP_EVENTS_MAX: Final = 1500
 VIEWS_MAX: Final = 120
-"""A part ends when one group has had so many views, because some formulas compare each with all others."""
+"""The most views of one group in a part. Some formulas compare each view with all others."""
 WHOLE_GROUPS_MAX: Final = 60
 PART_GROUPS: Final = 20
 EVENTS_MAX: Final = 12_000
@@ -43,9 +43,14 @@ LEFT_OUT: Final = "TLC cannot be told of a gap"
 
 @attrs.frozen
 class Parts:
-    """Sequences of events in causal order, and the guarantees that are not checked on them.
+    """The excerpts of one trace on which TLC is to evaluate the guarantees.
 
-    `left_out` are those of the `excluded` that the Python checker checks, because only it can be told of gaps.
+    Attributes:
+        sequences: The excerpts, each a sequence of service events in causal order.
+        excluded: The guarantees that are not checked, each with the reason.
+        is_whole: Whether there is a single sequence that skips no event. It may still be only the trace's beginning.
+        ending: What is known about the ends of the logs.
+        left_out: The excluded guarantees that only the Python checker can check, because the logs have gaps.
     """
 
     sequences: list[list[ServiceEvent]]
@@ -56,11 +61,13 @@ class Parts:
 
     @property
     def events(self) -> int:
-        """How many different events they have."""
+        """The number of different events in all the sequences together."""
         return len({event.line for sequence in self.sequences for event in sequence})
 
     def together(self, verdicts: Iterable[CheckResult | TlcCheckResult]) -> TlcCheckResult:
-        """Combines the results for the sequences into one."""
+        """Combines the verdicts on the individual sequences into one verdict on the trace, without excluded
+        guarantees.
+        """
         verdicts = [*verdicts]
         broken = sorted((item for each in verdicts for item in each.first_events.items()), reverse=True)
         first_events = {key: line for key, line in broken if key[1] not in self.excluded}
@@ -74,17 +81,24 @@ class Parts:
         )
 
     def python_result(self) -> TlcCheckResult:
-        """Returns the Python checker's result on the same sequences, to compare TLC's with."""
+        """Runs the Python checker on the same sequences that TLC gets, so that the two verdicts can be compared."""
         return self.together(check_without(each, self.excluded, self.ending) for each in self.sequences)
 
 
 def whole_of(checked: FileCheck, lines: int | None = None) -> Parts:
-    """Returns one sequence with all events; or with as many as the first `lines` have, taken in causal order."""
+    """Returns all service events of a trace as a single sequence for TLC to check.
+
+    With `lines`, only a beginning is returned. It has as many events as the trace's first `lines` lines, but takes them
+    in causal order.
+    """
     return _for_tlc(_whole(checked, lines))
 
 
 def _for_tlc(parts: Parts) -> Parts:
-    """Returns the parts without what they say of gaps, and without the guarantees whose verdicts depend on that."""
+    """Prepares `parts` for TLC, whose formulas cannot allow for gaps in the logs.
+
+    The information on gaps is removed, and each guarantee whose verdict changes as a result is excluded.
+    """
     if not parts.ending.lacking_views and not any(gaps_before(event) for each in parts.sequences for event in each):
         return parts
     ending = attrs.evolve(parts.ending, lacking_views=frozenset())
@@ -110,15 +124,19 @@ def _whole(checked: FileCheck, lines: int | None) -> Parts:
 
 
 def _ending(checked: FileCheck, *, is_cut: bool) -> Ending:
-    """Returns the ending of the logs. A beginning of complete logs is not complete."""
+    """Returns what is known about the ends of the logs.
+
+    With `is_cut`, only a beginning is checked, which is incomplete.
+    """
     ending = checked.normalized.ending
     return attrs.evolve(ending, complete=False) if is_cut else ending
 
 
 def parts_of(checked: FileCheck, lines: int | None = None) -> Parts:
-    """Returns the whole trace if it is short, and otherwise as many parts as TLC checks in about a minute.
+    """Chooses which service events of a trace TLC checks.
 
-    With `lines`, the same holds for the beginning that `whole_of` chooses.
+    A short trace is checked whole. Of a long trace, this selects as many excerpts as TLC checks in about a minute. With
+    `lines`, the choice is limited to the beginning that `whole_of` returns.
     """
     normalized = checked.normalized
     membership, messages = normalized.membership_events(), len(normalized.route)
@@ -176,7 +194,10 @@ def _first_views(events: Iterable[ServiceEvent]) -> Iterator[ServiceEvent]:
 def _concerned(
     membership: Iterable[ServiceEvent], of_messages: Collection[ServiceEvent], further: Iterable[str]
 ) -> list[ServiceEvent]:
-    """Returns the membership events of the groups and processes that some messages concern, and of `further` groups."""
+    """Selects the `membership` events, such as installs and crashes, that an excerpt of a trace needs.
+
+    These are the events of the groups and processes that occur in `of_messages`, and of the groups named in `further`.
+    """
     names = {*further, *named_groups(of_messages)}
     names.update(name for event in of_messages if isinstance(event, Multicasted) for name in event.to or ())
     kept = [event for event in membership if not isinstance(event, Installed | Left | Stated) or event.group in names]

@@ -1,8 +1,8 @@
-"""Writes what one run of TLC needs to replay some pieces of traces: two modules and a configuration.
+"""Writes the two modules and the configuration with which one run of TLC replays some pieces of traces.
 
-`RecordedTraces` has the lines. `Replay` extends the Trace module, and adds what connects the pieces of a long trace:
-it prints all variables of each state in which a piece ends, and starts the next piece in those states. So all
-values come from TLC, and a new variable of a Trace module is carried along without a change here.
+`RecordedTraces` has the recorded steps. `Replay` extends the Trace module, and connects the pieces of a long trace. It
+prints all variables of each state in which a piece ends, and starts the next piece in those states. So all values come
+from TLC, and a new variable of a Trace module is carried along without a change here.
 
 Spec: RecordedTraces.
 """
@@ -40,7 +40,10 @@ _STRING_NUMBER: Final = re.compile(r"\$(\d+)\$")
 
 
 class Recorded:
-    """The steps of one trace, or of a part of it, that one module checks; and the line that it rejects, if any."""
+    """The steps of a trace that one Trace module checks together, and the outcome of that check.
+
+    After the check, `rejected` is None, or has the number of the rejected line and the reason.
+    """
 
     def __init__(self, writer: Writer, steps: Steps) -> None:
         self.writer = writer
@@ -50,27 +53,35 @@ class Recorded:
         self.lines = array("L", (number for number, _ in steps.steps))
         self.sizes = array("L", (len(text) for _, text in steps.steps))
         self.rejected: tuple[int, str] | None = None
-        self.rejected_piece: Piece | None = None  # the piece that has that line
-        self.rejected_step = 0  # the index of its step
-        self.warnings: set[str] = set()  # of all runs of TLC in which it has taken part
+        self.rejected_piece: Piece | None = None  # the piece with the rejected line
+        self.rejected_step = 0  # the index of the rejected step
+        self.warnings: set[str] = set()  # from all runs of TLC that have checked these steps
 
     @cached_property
     def lifetimes(self) -> Lifetimes | None:
-        """When its names come and go; None if its module keeps them all."""
+        """The first and last step that mention each site, process and group.
+
+        None if the Trace module cannot drop ended names between two pieces.
+        """
         return Lifetimes(self.steps) if self.writer.ended else None
 
     @property
     def text(self) -> str:
-        """All of it, as a TLA+ record."""
+        """All the steps, as one TLA+ record."""
         return Piece(recorded=self, start=0, end=len(self.lines)).text
 
 
 @frozen(kw_only=True)
 class Piece:
-    """The steps from index `start` up to `end`. Unless they are the first, TLC begins in `states`.
+    """A slice of recorded steps that is small enough for one run of TLC.
 
-    Each of those is a TLA+ record with a field for each variable. There are several if the trace has left a choice.
-    `scope` has the names that are in TLC's constants; None stands for all of the trace.
+    Attributes:
+        recorded: All the steps, of which this is a slice.
+        start: The index of the first step.
+        end: The index after the last step.
+        states: The states in which the previous piece has ended, each as a TLA+ record of all variables. There are
+            several if the trace leaves a choice, and none for the first piece.
+        scope: The sites, processes and groups that TLC's constants have for this piece. None means all in the trace.
     """
 
     recorded: Recorded
@@ -81,7 +92,7 @@ class Piece:
 
     @property
     def is_last(self) -> bool:
-        """Whether the trace ends with it."""
+        """Whether this piece reaches the end of the recorded steps."""
         return self.end == len(self.recorded.lines)
 
     @property
@@ -95,10 +106,14 @@ class Piece:
 def write_modules(
     pieces: Sequence[Piece], folder: Path, *, telling: bool, by_value: bool = True, prune: bool = False
 ) -> tuple[Path, Path]:
-    """Writes the files for one piece, or for several whole traces. Returns the root module and its configuration.
+    """Writes the TLA+ files with which TLC replays `pieces` into `folder`.
 
-    Without `by_value`, all expressions keep their places in the modules, which coverage needs. With `prune`, TLC gets
-    only the definitions that the steps can reach.
+    `pieces` is either one piece of a long trace, or several whole traces. Returns the paths of the root module and of
+    its configuration.
+
+    With `telling`, TLC prints each accepted step, so that a rejected step can be located. `by_value` rewrites some
+    operators for speed. Turn it off to measure coverage, which needs each expression at its original position. With
+    `prune`, TLC gets only the definitions that the steps can use.
     """
     assert len(pieces) == 1 or all(piece.is_last and not piece.start for piece in pieces), "constants must not change"
     part = pieces[0].recorded
@@ -121,17 +136,21 @@ def write_modules(
 
 
 def states_in(printed: Sequence[str]) -> tuple[str, ...]:
-    """Returns the states among the values that TLC has printed."""
+    """Returns the states in which the replay of a piece has ended, from the values that TLC has printed."""
     return tuple(on_one_line(found[1]) for found in map(_STATE.fullmatch, printed) if found)
 
 
 def unended_in(printed: Sequence[str], scope: Scope) -> Scope:
-    """Returns the names of a scope that have not ended in all states that TLC has printed."""
+    """Returns the sites, processes and groups in `scope` that may still be alive at the end of a piece.
+
+    For each final state, TLC has printed the names that have ended. A name is dropped only if it has ended in all those
+    states.
+    """
     return scope - scope.intersection(*(read_value(found[1]) for found in map(_ENDED.fullmatch, printed) if found))
 
 
 def _replay(piece: Piece) -> str:
-    """The text of the root module."""
+    """Returns the text of the root module, which starts `piece` in the right states and prints its final states."""
     writer = piece.recorded.writer
     # That includes `trace`, although it is 1: a module may have no other variable, and a record needs a field.
     carried = [name for name in _variables(writer.module) if name != writer.counter]
@@ -186,18 +205,23 @@ def _recorded_traces(pieces: Sequence[Piece]) -> str:
 
 
 def _set(numbers: Sequence[int]) -> str:
-    """A set of ascending numbers. TLC is faster with functions over an interval."""
+    """Returns ascending `numbers` as a TLA+ set.
+
+    If possible that is an interval, over which TLC's functions are faster.
+    """
     if numbers and numbers[-1] - numbers[0] + 1 == len(numbers):
         return f"{numbers[0]}..{numbers[-1]}"
     return f"{{{','.join(map(str, numbers))}}}"
 
 
 def with_shared_values(text: str, prefix: str) -> tuple[str, str]:
-    """Returns a definition for each set, tuple or record that a value has several times, and the value using those.
+    """Shortens the TLA+ value `text`, by defining a name for each set, tuple or record that occurs more than once.
 
-    The parser needs some 300 bytes of memory for each character, and a step repeats most of the step before.
+    Returns the definitions, whose names begin with `prefix`, and the shortened value.
+
+    TLC's parser needs some 300 bytes of memory for each character, and each step repeats most of the step before.
     """
-    numbers: dict[str, int] = {}  # of each different value, by its text, which refers to the values inside it
+    numbers: dict[str, int] = {}  # a number for each distinct text, in which inner values are numbers too
     strings: dict[str, int] = {}  # these may have brackets and spaces, so numbers stand for them until the end
     text = _STRING.sub(lambda found: f"${strings.setdefault(found[0], len(strings))}$", text)
     unfinished = [""]

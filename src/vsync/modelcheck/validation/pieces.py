@@ -35,18 +35,25 @@ OnEvaluated = Callable[[Sequence[Evaluated]], None]
 PIECE_LINES_MAX: Final = 4_000
 PIECE_CHARACTERS_MAX: Final = 4_000_000
 COUNTED_LINES_MAX: Final = 1_000
-"""The size of a piece in runs with coverage. TLC then keeps a copy of the traces for each use that the module makes of
-them. TraceSystem has few uses, and takes ten times as many lines."""
+"""The most steps in a piece when TLC measures coverage.
+
+TLC then holds a copy of the traces for each use that the module makes of them. TraceSystem has few uses, and so takes
+ten times as many steps.
+"""
 HEAP_MB: Final = 512
 LARGE_HEAP_MB: Final = 3072
-"""For runs with coverage, and for a second attempt if TLC has failed, as it does when a state is very large."""
+"""The heap for runs that measure coverage, and for a second attempt after TLC has failed, as on a very large state."""
 OTHER_VALUES: Final = "the step is possible, but leaves other values in"
 _PRINTED = re.compile(r'<<\s*"(accepted|passed|differs|breaks)",\s*(\d+)(?:,\s*(\d+))?(?:,\s*\{([^}]*)\})?\s*>>')
 
 
 @frozen(kw_only=True)
 class Replayer:
-    """Replays steps with these settings, which `check_protocol_with_tlc` and `run_tlc` explain."""
+    """Has TLC replay recorded steps on the specification, piece by piece.
+
+    `jvm`, `brief`, `heap_mb` and `stop` are passed to `run_tlc`. `on_evaluated`, if given, turns on coverage and gets
+    the evaluated expressions. `on_accepted` is called with each piece that TLC accepts.
+    """
 
     jvm: SharedJvm | None = None
     brief: bool = True
@@ -56,13 +63,18 @@ class Replayer:
     on_accepted: Callable[[Piece], None] = lambda piece: None
 
     def check(self, parts: Sequence[Recorded]) -> None:
-        """Checks parts that are for one module, and sets `rejected` in those that TLC does not accept."""
+        """Replays the steps of each of the `parts`, and sets the attribute `rejected` of each part that TLC rejects.
+
+        All parts must be for the same Trace module.
+        """
         rejected = list(self.rejected_pieces(parts))
         for batch in self.batches(rejected):
             self._explain(batch)
 
     def rejected_pieces(self, parts: Sequence[Recorded]) -> Iterator[Piece]:
-        """Yields the first piece of each part that TLC does not accept."""
+        """Replays each of the `parts` piece by piece, and yields the piece at which TLC rejects a part, if there is
+        one.
+        """
         for batch in self.batches([self._first_piece(part) for part in parts]):
             while batch:
                 printed = self.run(batch)
@@ -78,7 +90,10 @@ class Replayer:
                 batch = following
 
     def run(self, pieces: Sequence[Piece], *, telling: bool = False) -> Sequence[str]:
-        """Runs TLC once, and returns the values that it has printed."""
+        """Replays `pieces` in one run of TLC, and returns the values that TLC has printed.
+
+        With `telling`, TLC also prints each accepted step, so that a rejected step can be located.
+        """
         with scratch_directory("vsync-") as scratch:
             by_value, prune = not self.on_evaluated, self.jvm is not None
             with disk_needed():
@@ -127,9 +142,11 @@ class Replayer:
         return result.printed
 
     def _explain(self, batch: Sequence[Piece]) -> None:
-        """Finds the rejected line of each piece, and the reason."""
+        """Replays rejected pieces again with more output, and stores the rejected line and the reason in their
+        parts.
+        """
         if self.jvm is not None:
-            self.jvm.close()  # so that the two do not take memory at once
+            self.jvm.close()  # so that two JVMs do not take memory at once
         reports = reports_in(evolve(self, jvm=None, on_evaluated=None).run(batch, telling=True))
         if any(what == "accepted" for what, *_ in reports):
             raise EngineError("TLC accepts a trace that it did not accept before: report this")
@@ -155,7 +172,7 @@ class Replayer:
         return COUNTED_LINES_MAX * (10 if part.module == "TraceSystem" else 1)
 
     def _end(self, part: Recorded, start: int) -> int:
-        """The end of the longest piece that begins with this step."""
+        """Returns the index after the last step of the longest allowed piece that begins at the index `start`."""
         end_max = part.lifetimes.cut_after(start) if part.lifetimes else len(part.lines)
         end, characters = start, 0
         while end < min(end_max, start + self._lines_max(part)) and characters < PIECE_CHARACTERS_MAX:
@@ -170,7 +187,10 @@ class Replayer:
         return evolve(piece, scope=part.lifetimes.scope(0, piece.end, ()))
 
     def _piece_after(self, before: Piece, printed: Sequence[str]) -> Piece:
-        """The piece that follows one for which TLC has printed these values."""
+        """Returns the piece that follows `before`.
+
+        It begins in the final states that TLC has `printed` for `before`.
+        """
         part = before.recorded
         piece = Piece(recorded=part, start=before.end, end=self._end(part, before.end), states=states_in(printed))
         if not piece.states:
@@ -181,7 +201,10 @@ class Replayer:
         return evolve(piece, scope=scope, states=tuple(fitted(state, before.scope, scope) for state in piece.states))
 
     def batches(self, pieces: Sequence[Piece]) -> Iterator[list[Piece]]:
-        """Groups pieces into runs of TLC. Only those for which the same definitions are replaced can share one."""
+        """Groups `pieces` into batches, each of which one run of TLC can replay.
+
+        Pieces can share a run only if their configurations replace the same definitions of the specification.
+        """
         alike: dict[frozenset[str], list[Piece]] = {}
         for piece in pieces:
             alike.setdefault(frozenset(piece.recorded.replaced), []).append(piece)
@@ -189,7 +212,10 @@ class Replayer:
             yield from self._batches_by_size(same)
 
     def _batches_by_size(self, pieces: Sequence[Piece]) -> Iterator[list[Piece]]:
-        """Groups whole traces into runs of the size of a piece. A piece of a longer trace has its own run."""
+        """Groups short traces into batches that are no larger than one piece.
+
+        A piece of a long trace is a batch by itself.
+        """
         batch: list[Piece] = []
         lines = characters = 0
         for piece in pieces:
@@ -210,7 +236,11 @@ class Replayer:
 
 
 def reports_in(printed: Sequence[str]) -> list[tuple[str, int, int, tuple[str, ...]]]:
-    """What a Trace module has printed, as tuples (what, trace, line, names)."""
+    """Parses the reports that a Trace module has printed during a replay.
+
+    Each result has the kind of report ("accepted", "passed", "differs" or "breaks"), the number of the trace, the
+    number of the step or 0, and the names of any differing variables or violated invariants.
+    """
     return [
         (found[1], int(found[2]), int(found[3] or 0), tuple(re.findall(r"\w+", found[4] or "")))
         for found in map(_PRINTED.match, printed)

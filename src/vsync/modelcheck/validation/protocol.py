@@ -1,17 +1,22 @@
 """Checks the protocol events of traces: TLC replays the recorded steps on the specification.
 
-``TraceSystem`` checks the steps of whole sites against the composed specification: agreement on views, multicasts and
-process groups together. Of a trace with only one of these layers, ``TraceSiteViews`` checks agreement on views,
-``TraceGbcast`` multicasts of sites, and ``TraceCbcast`` multicasts of processes. ``TraceStateTransfer`` checks state
-transfer, ``TraceLink`` links, ``TraceFailureDetector`` failure detectors, ``TraceLease`` leases,
-``TraceWatermarks`` watermarks, ``TraceLifecycle`` how nodes become sites, and ``TraceDurability`` the members of logged
-services. ``TraceContents`` compares what processes receive with what was sent, and ``TraceAnnouncements`` checks to
-whom nodes announce themselves. The package ``recorded`` has a writer for each, which turns steps into TLA+. ``pieces``
-hands those to TLC.
+Each of these trace modules checks some of the steps:
+
+- ``TraceSystem`` checks whole sites: agreement on views, multicasts and process groups together.
+- If a trace has only one of those layers, ``TraceSiteViews`` checks agreement on views, ``TraceGbcast`` the multicasts
+  of sites, and ``TraceCbcast`` the multicasts of processes.
+- ``TraceStateTransfer``, ``TraceLink``, ``TraceFailureDetector``, ``TraceLease`` and ``TraceWatermarks`` check the
+  protocols after which they are named.
+- ``TraceLifecycle`` checks how nodes become sites, and ``TraceDurability`` checks the members of logged services.
+- ``TraceContents`` compares what processes receive with what was sent.
+- ``TraceAnnouncements`` checks to whom nodes announce themselves.
+
+The package ``recorded`` has a writer for each trace module, which translates steps into TLA+. ``pieces`` passes the
+result to TLC.
 
 A trace is accepted if the specification allows each step with its arguments, and the step gives the variables their
-recorded values. For rejected traces, a second run of TLC finds the first forbidden line and the variables that differ,
-and `rejection` explains it.
+recorded values. For a rejected trace, a second run of TLC finds the first forbidden line and the variables that differ,
+and `rejection` explains that line.
 
 Spec: TraceCbcast, TraceFailureDetector, TraceGbcast, TraceLink, TraceSiteViews, TraceStateTransfer, TraceSystem.
 """
@@ -62,23 +67,31 @@ WRITERS: Final = (
     TRACE_ANNOUNCEMENTS,
 )  # fmt: skip
 BRIEF_LINES_MAX: Final = 20_000
-"""For more lines than these, the optimizing compiler of the JVM saves more time than it takes."""
+"""The most steps for which the JVM is tuned for a quick start. For more steps, its optimizing compiler pays off."""
 
 
 @frozen(kw_only=True)
 class ProtocolResult:
     """TLC's verdict on the protocol events of one trace.
 
-    ``line`` is the line of the file (the header is line 1) that ``module`` rejects. ``steps`` counts the checked
-    protocol events, and ``unchecked`` the others. ``lacks_directories`` says that these include the lifecycle steps of
-    a cluster in which a node has no data directory. ``modules`` are those that took part.
-
-    ``checked`` divides ``steps`` among the Trace modules, and ``not_checked`` divides ``unchecked`` among the modules
-    of their actions. ``lacks`` says what else the Trace modules would check if the trace recorded it, and
-    ``not_compared`` what was received in the run without being compared. ``unread_edits`` names the edited
-    definitions of the specification that were replaced for this trace. ``warnings`` are TLC's own.
-    ``before`` counts the steps before the rejected line in the same way. ``rejection`` is the report of the
-    rejected step, if that was asked for, and ``explanation`` has it as lines of text.
+    Attributes:
+        accepted: Whether the specification allows all checked steps.
+        steps: The number of checked steps.
+        unchecked: The number of steps that no trace module checks.
+        lacks_directories: Whether lifecycle steps are unchecked because a node has no data directory.
+        module: The trace module that rejects a step, if any.
+        line: The line of the rejected step in the file, where the header is line 1.
+        reason: A short reason for the rejection.
+        modules: The trace modules that took part.
+        checked: The number of checked steps, by trace module.
+        not_checked: The number of unchecked steps, by the module of their action.
+        before: The number of checked steps before the rejected line, by trace module.
+        lacks: What else the trace modules would check if the trace recorded it.
+        not_compared: The kinds of data in the run that no trace module compares.
+        unread_edits: The edited definitions of the specification that TLC did not use, because they were replaced.
+        explanation: The report of the rejected step as lines of text, if a report was asked for.
+        warnings: TLC's warnings.
+        rejection: The same report as an object.
     """
 
     accepted: bool
@@ -118,7 +131,9 @@ class ProtocolResult:
         return [headline, *(self.rejection.lines(place) if self.rejection else [f"{self.module}: {self.reason}"])]
 
     def up_to_rejection(self) -> ProtocolResult:
-        """Returns the verdict on the steps before the rejected line. The others count as not checked."""
+        """Returns a verdict that accepts the steps before the rejected line, and counts the other steps as not
+        checked.
+        """
         rest = Counter(self.checked) - Counter(self.before) + Counter(self.not_checked)
         steps = sum(self.before.values())
         return ProtocolResult(
@@ -129,9 +144,10 @@ class ProtocolResult:
 
     @property
     def may_lack_cause(self) -> bool:
-        """Whether the line is rejected for a reason that missing steps of others could explain.
+        """Whether the rejection might only be due to steps that are missing from the logs of other sites.
 
-        They do not explain a step that is possible but leaves other values, except in Lifecycle, which reads all disks.
+        Missing steps cannot explain a step that is allowed but has the wrong result. Lifecycle is an exception, because
+        its steps read the disks of all nodes.
         """
         return not self.accepted and (self.module == "TraceLifecycle" or not self.reason.startswith(OTHER_VALUES))
 
@@ -184,13 +200,19 @@ def check_protocol_with_tlc(
 
 
 def accepted_parts(parts: list[Recorded], jvm: SharedJvm | None = None) -> list[bool]:
-    """Returns whether TLC accepts each of these parts, which are for one module. It does not find out why not."""
+    """Replays each of the `parts`, and returns for each whether TLC accepts all its steps.
+
+    All parts must be for the same Trace module. This does not look for the rejected step, which saves a run of TLC.
+    """
     rejected = {piece.recorded for piece in Replayer(jvm=jvm).rejected_pieces(parts)}
     return [part not in rejected for part in parts]
 
 
 def _check_modules(replayer: Replayer, modules: list[list[Recorded]], cores: int) -> None:
-    """Checks the parts of each module: in one JVM if that is possible, and otherwise several modules at a time."""
+    """Replays the recorded steps of several Trace modules. `modules` has a list of parts for each Trace module.
+
+    If possible, all run one after another in a shared JVM. Otherwise, up to `cores` modules are checked in parallel.
+    """
     if can_share() and replayer.on_evaluated is None:  # TLC does not reset its counts of coverage
         lines = sum(len(part.lines) for parts in modules for part in parts)
         with contextlib.closing(SharedJvm()) as jvm:
@@ -202,7 +224,9 @@ def _check_modules(replayer: Replayer, modules: list[list[Recorded]], cores: int
 
 
 def _explain(traces: Sequence[_WrittenTrace], replayer: Replayer) -> None:
-    """Sets the report of each rejected trace."""
+    """Finds out why TLC has rejected some of the `traces`, and stores each report in the trace's attribute
+    `rejection`.
+    """
     rejected = {part: trace for trace in traces if (part := trace.first_rejected())}
     for module in sorted({part.module for part in rejected}):
         pieces = [part.rejected_piece for part in rejected if part.module == module and part.rejected_piece]
@@ -214,9 +238,10 @@ def _explain(traces: Sequence[_WrittenTrace], replayer: Replayer) -> None:
 
 
 class _WrittenTrace:
-    """The parts of a trace that TLC checks.
+    """One trace, translated into TLA+ for all the Trace modules that check some of its steps.
 
-    A line may become several steps, also of several modules. ``counted`` has a 1 for the first, and a 0 for the others.
+    One line may become several steps, even in different modules, but should be counted only once. So ``counted`` has a
+    flag for each step of each part, which is 1 only for the first step that a recorded line has become.
     """
 
     def __init__(self, trace: Sequence[Line], writers: Sequence[Writer], *, keeps_lines: bool = False) -> None:
@@ -240,7 +265,9 @@ class _WrittenTrace:
         return min(rejected, key=lambda part: part.rejected or (), default=None)
 
     def unread_edits(self) -> tuple[str, ...]:
-        """The edited definitions that are replaced for this trace. Its parts for one module replace the same."""
+        """Returns a phrase for each edited definition of the specification that is replaced when this trace is
+        checked.
+        """
         replaced = {part.module: part.replaced for part in self.counted if part.replaced}
         return tuple(phrase for module, names in replaced.items() for phrase in unread_edits(module, names))
 
@@ -281,7 +308,10 @@ class _WrittenTrace:
 
 
 def _parts(writer: Writer, trace: Sequence[Line]) -> list[Recorded]:
-    """Split a trace into the parts that a module checks separately; for most modules that is one."""
+    """Translates a trace for the Trace module of `writer`, and returns the parts that the module checks separately.
+
+    A part is, for example, the steps of one group or of one pair of sites.
+    """
     if writer in (TRACE_SITE_VIEWS, TRACE_GBCAST) and is_of_whole_sites(trace):
         return []
     steps = writer.steps(trace)

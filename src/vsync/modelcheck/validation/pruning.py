@@ -1,9 +1,9 @@
-"""Leaves out of TLC's copies of the modules what no step of a trace can reach.
+"""Removes from TLC's copies of the specification everything that the replay of a trace does not use.
 
 TLC parses the specification again for each piece of a trace, and copies each definition into each instance of its
 module. Most of that is comments, guarantees and refinement mappings, which would cost more than the steps of a piece.
 
-A definition stays if its name is a word of anything that stays, in whichever module. What stays has its own text,
+A definition stays if its name occurs in anything that stays, in whichever module. What stays has its original text,
 line and column. If something is missing all the same, TLC cannot parse the copies, and gets the whole modules.
 The pruning for Apalache, `vsync.modelcheck.tla.pruned`, cannot serve here: it moves lines, and gives up at an INSTANCE.
 """
@@ -24,13 +24,18 @@ _STRING: Final = re.compile(r'"(?:[^"\\\n]|\\.)*"')
 
 @lru_cache(maxsize=16)
 def pruned(modules: tuple[Module, ...], user: str) -> tuple[Module, ...]:
-    """Returns the modules with only the definitions that the text `user` may depend on."""
+    """Returns copies of `modules` with only the definitions that the TLA+ text `user` may use, directly or
+    indirectly.
+    """
     needed = reached(modules, " ".join([user, *(_with_only(module, ()) for module in modules)]))
     return tuple(outline(module.path, _with_only(module, needed)) for module in modules)
 
 
 def reached(modules: Iterable[Module], text: str, *, skipping: Collection[str] = ()) -> set[str]:
-    """Returns the words of a text, of the definitions that these name, and so on. It reads none of `skipping`."""
+    """Returns all words that occur in `text`, or in the definitions that `text` uses directly or indirectly.
+
+    The bodies of the definitions named in `skipping` are not searched.
+    """
     bodies = defaultdict(list)
     for module in modules:
         for name in module.definitions.keys() - skipping:
@@ -45,7 +50,10 @@ def reached(modules: Iterable[Module], text: str, *, skipping: Collection[str] =
 
 
 def _with_only(module: Module, names: Collection[str]) -> str:
-    """The text of a module with empty lines in place of its comments, its theorems and all other definitions."""
+    """Returns the text of `module` with only the definitions in `names`, and without comments and unnamed theorems.
+
+    Empty lines replace what is removed, so that line numbers stay the same.
+    """
     text = module.plain
     for definition in sorted(module.definitions.values(), key=lambda each: -each.start):
         if definition.name not in names:

@@ -1,4 +1,4 @@
-"""Tells a step that TLC has rejected. All commands and tests that report one get their words from here::
+"""Writes the report on a step that TLC has rejected, for all commands and tests. Here is an example::
 
     the specification does not allow the step at logs/n3.jsonl:85
     According to the trace, n3 learns the number of a message (id: m2, number: 3, q: n1).
@@ -9,7 +9,7 @@
     Python: vsync.protocols.abcast.AbcastMachine.receive_order
 
 TLC only says that a trace stops. So the piece that has the line is replayed once more in TLC's evaluator, where
-`vsync.modelcheck.tlc.embedded.obstacles` takes the next step apart. `step_words` then says what the site did, and
+`vsync.modelcheck.tlc.embedded.obstacles` finds the false condition. `step_words` then says what the site did, and
 `condition_words` what the specification has instead. Both take their words from the comments in the specification, as
 the story of a counterexample does. Nothing here knows a guard of any module, so the report also fits a specification
 that has just been edited. If the line is about what a process gets, `mismatches` has the sentence. None of this has a
@@ -48,15 +48,17 @@ __all__ = ["OTHER_METHODS", "Rejection", "described", "explanations", "rejection
 
 @attrs.frozen(kw_only=True)
 class Rejection:
-    """The report of a rejected step. Its texts have addresses and numbers of lines, until `lines` replaces them.
+    """The report on a recorded step that the specification rejects.
+
+    Its texts contain raw addresses and line numbers, which `lines` replaces by readable names and locations.
 
     Attributes:
-        sentences: What the site did, and what the specification has instead.
-        related: The earlier step that has a part in it, if there is one.
-        legend: What the specification says about the names in the sentences.
-        details: The false condition with its values, and the Python methods.
-        names: What a replay calls the sites and messages.
-        missing: The packet that the step lacks, if that is why it is rejected.
+        sentences: What the site did, and what the specification demands instead.
+        related: An earlier step that helps to explain the rejection, if there is one.
+        legend: What the specification's comments say about the names in the sentences.
+        details: The false condition with its values, and the Python methods that take the step.
+        names: The readable names of the run's sites and messages, such as n2 and m1.
+        missing: The packet that the step receives although it is not in the channel, if that is the reason.
     """
 
     sentences: tuple[str, ...]
@@ -68,12 +70,18 @@ class Rejection:
 
     @property
     def remark(self) -> str:
-        """The end of the headline. It names the other node that may have the mistake, if there is one."""
+        """A clause to append to the report's headline, which names the sender of a missing packet.
+
+        The mistake may be that sender's. The clause is empty if no packet is missing, or if its sender is unknown.
+        """
         sender = self.missing.sender if self.missing else ""
         return self.names.substituted([f", which lacks a packet from {sender}"])[0] if sender else ""
 
     def lines(self, place: Callable[[int], str] = "line {}".format) -> tuple[str, ...]:
-        """Returns the report without its headline. `place` says where the line with some number is."""
+        """Returns the report as lines of text, without its headline.
+
+        `place` turns a line number of the trace into a location, such as `n1.jsonl:92`.
+        """
         related = self.related
         causes = [*([related.sentence] if related else []), *([self.missing.suspicion] if self.missing else [])]
         texts = [*self.sentences, *causes, *self.legend, *self.details]
@@ -99,7 +107,10 @@ def rejections(
 def explanations(
     pieces: Sequence[Piece], actions: Sequence[str], stop: threading.Event | None = None
 ) -> list[tuple[str, ...]]:
-    """Like `rejections` for pieces without their traces: returns only the details, given each rejected action."""
+    """Returns a short report for each piece that TLC has rejected: the false condition and the Python methods.
+
+    Unlike `rejections`, this does not need the lines of the traces. `actions` has the rejected action of each piece.
+    """
     return [tuple(_details(*each)) for each in zip(pieces, actions, _obstacles_of_each(pieces, stop), strict=True)]
 
 

@@ -1,4 +1,4 @@
-"""Collects what TLC says beside a verdict, so that it reaches the user even if the run ends in an error."""
+"""Collects TLC's warnings and printed values, so that they reach the user even if the run ends in an error."""
 
 from __future__ import annotations
 
@@ -22,5 +22,5 @@ def warnings_of(result: TlcResult) -> tuple[str, ...]:
 
 
 def with_warnings(error: str, warnings: Iterable[str]) -> str:
-    """Returns the message of an error with the warnings before it, which often name its cause."""
+    """Returns the message `error` with TLC's `warnings` appended, since these often name the error's cause."""
     return "; TLC warns: ".join([error, *warnings])

@@ -1,7 +1,8 @@
 """Finds the edits of the specification that TLC does not read, because a Trace module replaces their definitions.
 
-Without a warning, "TLC accepts" would seem to say that the code follows such an edit. In a clone, the specification is
-edited in place and has no original to differ from. So `replacements.toml` has a digest of each replaced definition.
+Without a warning, "TLC accepts" would seem to say that the code follows such an edit. In a clone of the repository, the
+specification is edited in place, so there is no original to compare it with. Therefore `replacements.toml` stores a
+digest of each replaced definition.
 """
 
 from __future__ import annotations
@@ -21,21 +22,29 @@ RECORD: Final = Path(__file__).with_suffix(".toml")
 
 
 def unread_edits(module: str, replaced: Mapping[str, str]) -> Iterator[str]:
-    """Yields a phrase for each edited definition among those that a Trace module has `replaced`."""
+    """Yields a phrase for each definition that the user has edited, but that the Trace `module` replaces.
+
+    TLC never reads such an edit. `replaced` maps the names of the replaced definitions to their replacements.
+    """
     for name, replacement in edited(module, replaced).items():
         yield f"{name}, which {module} replaces by {replacement}"
 
 
 def edited(module: str, replaced: Mapping[str, str]) -> dict[str, str]:
-    """Returns the full name and the replacement of each of the `replaced_definitions` that was edited."""
+    """Returns the definitions that the Trace `module` replaces, and whose text differs from its stored digest.
+
+    `replaced` maps the names of definitions to their replacements. So does the result, but with full names such as
+    `Lease!PromiseTo`.
+    """
     recorded = tomllib.loads(RECORD.read_text(encoding="utf-8"))
     return {name: by for name, digest, by in replaced_definitions(module, replaced) if recorded.get(name) != digest}
 
 
 def replaced_definitions(module: str, replaced: Mapping[str, str]) -> Iterator[tuple[str, str, str]]:
-    """Yields the full name, the digest and the replacement of each definition. Comments and spaces do not count.
+    """Yields the full name, the digest and the replacement of each definition that the Trace `module` replaces.
 
-    A definition that only replaced ones use is replaced with them, as Lease!PromiseTime is with PromiseTo.
+    `replaced` maps the names of definitions to their replacements. A helper that only replaced definitions use counts
+    as replaced too, as Lease!PromiseTime does with PromiseTo. The digests ignore comments and spacing.
     """
     modules = modules_used(spec_file(f"{module}.tla"), module_folders())
     yield from _replaced_in(tuple(modules.values()), tuple(replaced.items()))

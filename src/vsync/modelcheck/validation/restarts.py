@@ -1,11 +1,14 @@
-"""Orders the steps of nodes around a restart, where their logical clocks do not.
+"""Orders the steps of nodes around a restart, where their logical clocks give the wrong order.
 
-Each packet carries its sender's clock, so sorting by the clocks puts a packet's arrival behind its departure. But no
-packet goes from one start of a node to the next. Suppose that one host is a minute ahead. All clocks follow it, and a
-node that restarts falls back to its own wall clock. Its new steps are then sorted before its old ones.
+A *start* of a node is one run of that node, from its launch until it stops. Each packet carries its sender's clock, so
+sorting by the clocks puts a packet's arrival after its departure. But no packet goes from one start of a node to the
+next. Suppose that one host's wall clock is a minute ahead. All logical clocks follow that host, and a node that
+restarts falls back to its own wall clock. The node's new steps are then sorted before its old steps.
 
-So the lines of a later start wait here for the end of the earlier one, and so does each line that may have heard of
-them. If nothing has to wait, the order of the clocks stands. A *place* is the index of a line in that order.
+So this module delays the lines of a later start until the earlier start has ended. It also delays each line that may
+causally depend on a delayed line. If nothing has to be delayed, the order of the clocks stands.
+
+A *place* is the index of a line in the order of the clocks.
 """
 
 from __future__ import annotations
@@ -23,7 +26,7 @@ from vsync.protocols.site_views import WITNESSES, earlier
 from vsync.types import Address
 
 _Start = tuple[str, int]
-"""The address of a node, and the number that tells this start from its others."""
+"""Identifies one run of a node: the node's address, and a number that distinguishes this run from the node's others."""
 
 
 class _Disk(NamedTuple):
@@ -34,18 +37,21 @@ class _Disk(NamedTuple):
 
 @define
 class _Shown:
-    """What the lines of one start show of its place among the starts of its node."""
+    """The evidence in the log of one run of a node (a start) about whether it came before or after the node's other
+    runs.
+    """
 
-    after: _Start | None = None  # a start whose file it has found
-    attempt: str = ""  # its first
+    after: _Start | None = None  # an earlier start, whose log file this start has found
+    attempt: str = ""  # the name of the start's first attempt to become a site
     disks: list[_Disk] = field(factory=list)
-    incarnations: dict[str, int] = field(factory=dict)  # of its first site in each system
+    incarnations: dict[str, int] = field(factory=dict)  # of the start's first site, by system
 
 
 def orders_across_restarts(lines: Sequence[Line]) -> Iterator[Iterable[int]]:
-    """Yields the places of lines that are sorted by their clocks, in an order in which they can have happened.
+    """Yields the orders in which `lines` can have happened, if restarts of nodes are taken into account.
 
-    There is one for each order of the nodes' starts that the lines allow.
+    `lines` must be sorted by their logical clocks, and each order lists their indexes. There is one order for each
+    sequence of a node's runs that the logs allow.
     """
     shown = _starts_in(lines)
     for starts in _orders_of(shown):
@@ -60,12 +66,16 @@ def orders_across_restarts(lines: Sequence[Line]) -> Iterator[Iterable[int]]:
 
 
 class _Logs:
-    """The lines of each *log*, which is that of a site or of one start of a node, and what they wait for."""
+    """Merges the logs of sites and nodes into one order that respects the known dependencies between their lines.
+
+    A log has the lines of one site, or of one run of a node. Lines are given by their indexes in the order of the
+    clocks.
+    """
 
     def __init__(self) -> None:
         self.places: defaultdict[Hashable, deque[int]] = defaultdict(deque)
-        self.after: defaultdict[int, list[int]] = defaultdict(list)  # the lines that are known to come before one
-        self.contacts: dict[int, Collection[Hashable]] = {}  # the logs of which a line may have heard, if not all
+        self.after: defaultdict[int, list[int]] = defaultdict(list)  # for each line, the lines that must precede it
+        self.contacts: dict[int, Collection[Hashable]] = {}  # the logs on which a line may depend; by default all
         self.last_view: dict[Hashable, Collection[Hashable]] = {}
         self._left: dict[int, Hashable] = {}  # the lines that are not merged yet, each with its log
 
@@ -89,8 +99,9 @@ class _Logs:
                 return head
         if not free:  # the logs contradict each other, which TLC will report
             return heads[0]
-        # All wait for the end of some log, even that log itself. But it cannot have heard of its own end, and neither
-        # has a site that has never left its view.
+        # Every candidate may depend on a line that waits for the end of some log, even a candidate from that very log.
+        # But a log cannot depend on its own end, nor on the end of a site that is still in its last view. So prefer a
+        # candidate from such a log.
         awaited = set()
         for head in self._may_have_heard(free[0], heads):
             awaited |= self._awaited(head)
@@ -111,7 +122,11 @@ class _Logs:
 
 
 def _add_sites(logs: _Logs, lines: Sequence[Line]) -> None:
-    """A site has ended before its witness is heard, and before a later incarnation asks to join."""
+    """Adds the lines of all sites to `logs`, and notes which lines must wait for the end of a site.
+
+    A site ends before a later incarnation of its node asks to join. It also ends before a witness answers on its
+    behalf.
+    """
     ended: dict[int, list[str]] = {}
     joining: dict[int, Address] = {}
     for place, line in enumerate(lines):
@@ -135,7 +150,10 @@ def _add_sites(logs: _Logs, lines: Sequence[Line]) -> None:
 
 
 def _add_starts(logs: _Logs, lines: Sequence[Line], starts: Sequence[_Start]) -> None:
-    """Each start of a node follows the end of the one before."""
+    """Adds the lines of each run of a node to `logs`, and notes that each run begins after the previous run has ended.
+
+    `starts` lists the runs in their assumed order, node by node.
+    """
     for place, line in enumerate(lines):
         if "node" in line:
             logs.places[line["node"], line["start"]].append(place)
@@ -162,7 +180,10 @@ def _starts_in(lines: Sequence[Line]) -> dict[_Start, _Shown]:
 
 
 def _orders_of(starts: Mapping[_Start, _Shown]) -> Iterator[tuple[_Start, ...]]:
-    """Yields each possible order of the starts, node by node. The wall clocks decide only which is yielded first."""
+    """Yields each order of the nodes' runs (starts) that the evidence in their logs allows.
+
+    Each order lists the runs node by node. The wall clocks decide only which order is yielded first.
+    """
     progress: dict[_Start, dict[str, Any]] = {
         start: {**_progress(shown.disks, shown.attempt), **{f"site {k}": v for k, v in shown.incarnations.items()}}
         for start, shown in starts.items()
@@ -174,7 +195,7 @@ def _orders_of(starts: Mapping[_Start, _Shown]) -> Iterator[tuple[_Start, ...]]:
     def successors(order: Sequence[_Start]) -> list[_Start]:
         node, _ = min(starts.keys() - order)
         left = sorted(start for start in starts.keys() - order if start[0] == node)
-        # What a start has found counts for more than its disk, which a bug may have set back.
+        # The log file that a start has found is better evidence than its disk, which a bug may have set back.
         ready = [start for start in left if starts[start].after not in left] or left
         if len(ready) == 1:
             return ready
@@ -192,9 +213,14 @@ def _orders_of(starts: Mapping[_Start, _Shown]) -> Iterator[tuple[_Start, ...]]:
 
 
 def _progress(disks: Sequence[_Disk], attempt: str) -> dict[str, tuple[_Disk, bool, bool]]:
-    """For each system: the first disk that a start has had in it, and whether that was left by an earlier start.
+    """Returns sort keys that show how late one run of a node came among the node's runs, judged by its data directory.
 
-    Of two starts with the same disk, the one that has changed it is the later. A crash may have undone a last change.
+    `disks` are the successive states of the data directory during the run. There is a key for each system, which is one
+    life of the cluster, and a later run has a greater key.
+
+    A key has the run's first disk state in that system, whether an earlier run left that state, and whether this run
+    changed the disk. Of two runs that began with the same disk, the run that changed it is the later one. The last
+    change is ignored, because a crash may have undone it.
     """
     has_stored = any(disk != disks[0] for disk in disks[:-1])
     first = {disk.system: disk for disk in reversed(disks) if disk.view}
@@ -205,7 +231,11 @@ def _progress(disks: Sequence[_Disk], attempt: str) -> dict[str, tuple[_Disk, bo
 
 
 def _add_contacts(logs: _Logs, lines: Sequence[Line], starts: Sequence[_Start]) -> None:
-    """A start hears from the sites of its view, from the witnesses of the one before, and from those that it names."""
+    """Notes in `logs`, for each line of a node, from which runs of other nodes it may have received packets.
+
+    These are the runs with a site in the node's view, the runs that voted as witnesses in the previous view, and the
+    runs whose announcements the node's steps mention.
+    """
     owners: defaultdict[Any, set[_Start]] = defaultdict(set)  # of each attempt, each site, and the votes in each view
     installs: defaultdict[str, list[int]] = defaultdict(list)  # by system
     lists: dict[str, int] = {}  # where each list of nodes is first installed

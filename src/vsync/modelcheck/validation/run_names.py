@@ -1,7 +1,8 @@
-"""Gives the report of a rejection the names that a replay of the same trace has, such as n2 and m1.
+"""Gives the report of a rejection the names that a replay of the same trace shows, such as n2 and m1.
 
-The multicast protocols number the messages of a site, which are not those of its processes: `2.1:21` may carry
-`2.1.1:7`. A replay never shows the former, so such a message gets the name of what it carries.
+The multicast protocols number the messages of a site separately from the messages of its processes. For example, the
+site's message `2.1:21` may carry the process's message `2.1.1:7`. A replay never shows the site's number, so such a
+message is named after the message that it carries.
 
 Spec: any.
 """
@@ -29,12 +30,12 @@ _OF_A_PROCESS: Final = re.compile(r"\d+\.\d+\.\d+:\d+")
 
 @attrs.frozen
 class RunNames:
-    """The names of one run.
+    """Replaces the addresses of one run, such as `2.1`, by the readable names that a replay shows, such as n2.
 
     Attributes:
-        names: Those of its sites, processes, groups and messages.
-        stands_for: For a message of a site, the message of a process that it carries. For a start of a node, its
-            site; and for the node's network address, its name.
+        names: The names of the run's sites, processes, groups and messages.
+        stands_for: Aliases that are resolved first. A site's message maps to the process's message that it carries. One
+            run of a node maps to its site, and a node's network address maps to the node's name.
     """
 
     names: Names
@@ -60,7 +61,11 @@ class RunNames:
         return cls(names, stands_for)
 
     def with_header(self, reader: TraceReader) -> RunNames:
-        """Returns them with the names that a scenario has given; or, for a trace of nodes, with n1, m1 and g1."""
+        """Returns a copy that uses the names which a replay of the trace in `reader` would show.
+
+        For a simulated run, these are the names that its scenario has given. For real nodes, they are n1, m1, g1 and so
+        on.
+        """
         if not reader.header.source.startswith(OF_NODES):
             return attrs.evolve(self, names=Names(given_names(reader.header) | self.names.known))
         events = (reader.event(number, fields) for number, fields in reader.objects() if "event" in fields)
@@ -68,7 +73,10 @@ class RunNames:
         return attrs.evolve(self, names=names_in(reader.header, Outline.of_record(record)))
 
     def substituted(self, texts: Sequence[str]) -> list[str]:
-        """Returns texts with names in place of addresses. The address stays too, if it tells two things apart."""
+        """Returns `texts` with each address replaced by its readable name.
+
+        If two addresses in the texts have the same name, each name is followed by its address in parentheses.
+        """
         nodes = sorted((each for each in self.stands_for if not _OF_A_SITE.fullmatch(each)), key=len, reverse=True)
         pattern = re.compile(rf"(?<![\w/])(?<!\d\.)(?:{'|'.join([*map(re.escape, nodes), _ADDRESS])})(?!\w|\.\d)")
         namesakes: dict[tuple[str, int], set[str]] = defaultdict(set)  # a site may have the name of its process

@@ -1,12 +1,15 @@
-"""Keeps TLC's constants down to the sites, processes and groups that are alive in one piece of a trace.
+"""Limits TLC's constants to the sites, processes and groups that are alive in one piece of a trace.
 
-Most actions build a function over all processes. If those were all that a run has ever had, each step would cost by the
-length of the run. So each piece has its own *scope*. A name enters it with the first piece that mentions it. It leaves
-when the Trace module says that it has ended, and no later line mentions it. A line that brings an ended process back
-therefore keeps it in the scope, and the specification rejects that line as it would in a short trace.
+Most actions build a function over all processes. If that meant all processes that a run has ever had, the cost of each
+step would grow with the length of the run. So each piece has its own *scope*, a set of names.
 
-Between two pieces, each function in the state is fitted to the new scope. That needs no knowledge of the variables:
-while names are still to come, the scope has a *spare* one that no line mentions, and a new name gets its values.
+A name enters the scope with the first piece that mentions it. It leaves when the Trace module says that it has ended,
+and no later line mentions it. So if a line wrongly brings an ended process back, that process is still in the scope,
+and the specification rejects the line as it would in a short trace.
+
+Between two pieces, each function in TLC's state is adapted to the new scope. That needs no knowledge of the variables.
+As long as names are still to come, the scope has a *spare* name that no line mentions, and each new name starts with
+the spare's values.
 
 Spec: RecordedTraces.
 """
@@ -25,16 +28,24 @@ from vsync.modelcheck.validation.recorded.writing import Steps, function_of, rec
 Scope = frozenset[int]
 
 ENDS_MAX: Final = 70
-"""A piece is cut when so many names have had their last line in it. More would cost more than starting TLC again."""
+"""A piece ends when this many names have had their last mention in it. More would cost more than another run of TLC."""
 SITE_WEIGHT: Final = 6
-"""A site counts as so many, because there are channels and counts for each pair of sites."""
+"""For `ENDS_MAX`, a site counts as this many names, because the state has channels and counts for each pair of
+sites.
+"""
 PIECE_LINES_MIN: Final = 500
 _DEPARTED: Final = "departed"
-"""A variable of Groups, and a field of its packets. TLC asks for the site of each process in it."""
+"""The name of a variable of Groups, and of a field of its packets, that lists departed processes.
+
+TLC looks up the site of each process in that list, so a process that leaves the scope must be removed from the list.
+"""
 
 
 class Lifetimes:
-    """The first and the last step that mention each name. To mention a process is to mention its site."""
+    """Knows the first and the last recorded step that mention each site, process and group.
+
+    A mention of a process also counts as a mention of its site.
+    """
 
     def __init__(self, steps: Steps) -> None:
         names = set(steps.names.values())
@@ -50,7 +61,11 @@ class Lifetimes:
         )
 
     def cut_after(self, start: int) -> int:
-        """Returns where a piece that begins with this step has to end at the latest."""
+        """Returns the index at which a piece that begins at the step `start` has to end at the latest.
+
+        The limit prevents too many ended sites, processes and groups from piling up in one piece, where they slow TLC
+        down.
+        """
         place = bisect_left(self._ends, start) + ENDS_MAX
         if place >= len(self._ends):
             return self._length
@@ -58,14 +73,22 @@ class Lifetimes:
         return end if end + PIECE_LINES_MIN <= self._length else self._length
 
     def scope(self, start: int, end: int, unended: Collection[int]) -> Scope:
-        """Returns the scope of the steps from `start` up to `end`. `unended` are the names that TLC still needs."""
+        """Returns the sites, processes and groups that TLC needs to replay the steps from index `start` up to `end`.
+
+        `unended` are the names that were still alive at the end of the previous piece. They stay even if no step
+        mentions them.
+        """
         mentioned = {name for name, first in self._first.items() if first < end and self._last[name] >= start}
         spares = {kind_of(name).value for name, first in self._first.items() if first >= end}
         return _with_sites(mentioned | spares | (self._first.keys() & unended))
 
 
 def fitted(state: str, before: Scope, after: Scope) -> str:
-    """Returns a state of TLC for another scope. A variable that is a set of names loses those that leave."""
+    """Adapts the text of a TLC `state` to another set of sites, processes and groups, for the next piece of a trace.
+
+    `before` is the old set and `after` the new one. Each function over the old names gets the new domain. A variable
+    that is a set of names loses the names that are dropped.
+    """
     if before == after:
         return state
     domains = {frozenset(of_kind(before, kind)): of_kind(after, kind) for kind in Kind}
@@ -78,7 +101,10 @@ def fitted(state: str, before: Scope, after: Scope) -> str:
 
 
 def _text(value: Value, domains: Mapping[frozenset[Value], list[int]], gone: Scope) -> str:
-    """A value in TLA+, in which each function over one of the old `domains` has the new one."""
+    """Writes `value` in TLA+, and gives each function in it a new domain if `domains` has one for its old domain.
+
+    `gone` are the names that have been dropped. A new name gets the value of the spare name, which no step mentions.
+    """
     match value:
         case bool():
             return truth(value)

@@ -50,12 +50,12 @@ BATCH_MAX: Final = 1000
 BATCH_EVENTS_MAX: Final = 120_000
 """The largest number of sequences, and of their events in total, that fit into the heap of one run of TLC."""
 BRIEF_EVENTS_MAX: Final = 10_000
-"""TLC evaluates up to so many events in a few seconds."""
+"""The most events for which the JVM is tuned for a quick start. TLC evaluates this many in a few seconds."""
 NO_SENDER: Final = 0
 HEAP_MB: Final = 2048
 
 _MAKE_DUE: Final = ("VirtualSynchrony", "UniformAgreement", "SafeIndication")
-"""The guarantees by which a message is due. Spec: Survivors!Due."""
+"""The guarantees that can oblige a process to deliver a message.  Spec: Survivors!Due."""
 
 _FALSE = pattern(r'<<"false", (\d+), (\d+), "(\w+)", (\d+)>>')
 _CHECKED = pattern(r'<<"checked", (\d+), (\d+), (\d+)>>')
@@ -66,14 +66,18 @@ _EVENTS_OF_HISTORIES = (Installed, Multicasted, Delivered, Left, Crashed, Stated
 
 @attrs.frozen(kw_only=True)
 class _Sequence:
-    """The events of one trace that histories contain, and its groups."""
+    """The service events of one trace, or of an excerpt, that TLC is to check, with the names of their groups."""
 
     events: list[Placed]
     groups: tuple[str, ...]
     ending: Ending
 
     def can_check(self, group: str, name: str) -> bool:
-        """Whether the group, or all groups together, have the kinds of events that a guarantee needs."""
+        """Returns whether the trace records the kinds of events that are needed to check the guarantee `name` for
+        `group`.
+
+        For a guarantee across groups, the events of all groups count.
+        """
         across_groups = GUARANTEES[name].across_groups
         kinds = {each.event.kind for each in self.events if across_groups or group in each.groups}
         return not lacking(name, kinds | self.ending.recorded_in(group))
@@ -81,7 +85,11 @@ class _Sequence:
 
 @attrs.define
 class _Verdict:
-    """By group and name: the number of the event at which each formula becomes false, and the conflicts at the end."""
+    """What TLC has found in one sequence of events. Both fields identify a guarantee by its group and its name.
+
+    `first_false` has the number of the event at which each violated guarantee becomes false. `in_conflict` has the
+    guarantees that the final state of the logs seems to violate.
+    """
 
     first_false: dict[tuple[str, str], int] = attrs.field(factory=dict)
     in_conflict: set[tuple[str, str]] = attrs.field(factory=set)
@@ -148,10 +156,13 @@ def check_files_with_tlc(
 def check_with_tlc(
     traces: Sequence[Sequence[ServiceEvent]], *, promised: Iterable[str] | None = None
 ) -> list[TlcCheckResult]:
-    """Checks merged traces with TLC, and returns one verdict for each, in their order.
+    """Checks the guarantees on traces with TLC, and returns one verdict for each trace, in their order.
 
-    As with the Python checker, a guarantee is left out if the trace lacks the events that it needs, or if it is checked
-    only where it is `promised`. Raises EngineError if TLC gives no complete verdicts.
+    Each trace is a sequence of events that is already merged in causal order. As with the Python checker, a guarantee
+    is left out if the trace lacks the events that it needs. An optional guarantee is checked only if `promised` names
+    it.
+
+    Raises EngineError if TLC gives no complete verdicts.
     """
     whole = Parts([], selected(None, None, promised), ending=Ending(complete=False))
     results = _results([_sequence(trace, whole.ending) for trace in traces], stop=None)
@@ -162,7 +173,10 @@ def check_with_tlc(
 
 
 def _results(sequences: Sequence[_Sequence], stop: threading.Event | None) -> Iterator[TlcCheckResult]:
-    """Yields the verdict on each sequence, for all formulas whose kinds of events it has."""
+    """Runs TLC on the `sequences`, and yields the verdict on each.
+
+    A verdict leaves out the guarantees for which the sequence lacks the necessary kinds of events.
+    """
     for batch in _batches(sequences):
         result = _run_batch(batch, stop)
         warnings = warnings_of(result)
@@ -197,7 +211,7 @@ def _batches(sequences: Sequence[_Sequence]) -> Iterator[list[_Sequence]]:
 
 
 def _run_batch(batch: Sequence[_Sequence], stop: threading.Event | None) -> TlcResult:
-    """Runs TLC once, which prints the verdict on each sequence."""
+    """Runs TLC once on all sequences of `batch`, and returns its result, whose printed values contain the verdicts."""
     with tempfile.TemporaryDirectory(prefix="vsync-") as scratch:
         (Path(scratch) / "RecordedTraces.tla").write_text(_module(batch), encoding="utf-8")
         config = Path(scratch) / f"{MODULE}.cfg"
@@ -266,7 +280,7 @@ def _processes_max(batch: Sequence[_Sequence]) -> int:
 
 
 def _module(batch: Sequence[_Sequence]) -> str:
-    """Returns the text of the module with the sequences."""
+    """Returns the text of the TLA+ module RecordedTraces, which contains the events of all sequences in `batch`."""
     processes_max = _processes_max(batch)
     body = ",\n  ".join(_written_sequence(sequence, processes_max) for sequence in batch)
     return (

@@ -1,7 +1,8 @@
-"""Chooses the order of a node's starts where its logs leave that open, so that no wall clock decides a verdict.
+"""Chooses the order of a node's runs where its logs leave that order open, so that no wall clock decides a verdict.
 
-A start names the one before it, if it finds that one's file. In older logs, or if the files were moved in between, the
-disks show the order of most starts. The rest are tried in each order, and the run holds if TLC accepts one of them.
+One run of a node is called a *start*. A start records which start came before it, if it finds that start's log file. In
+older logs, or if the files were moved in between, the recorded disk states show the order of most starts. The remaining
+starts are tried in each order, and the trace holds if TLC accepts one of the orders.
 
 Spec: TraceLifecycle, TraceWatermarks, TraceDurability.
 """
@@ -28,9 +29,11 @@ ORDERS_MAX: Final = 48
 
 
 def best_order(orders: Iterable[list[Numbered]], stop: threading.Event | None = None) -> list[Numbered]:
-    """Returns an order of a run's lines in which TLC accepts the steps of its nodes; if none, one that it rejects.
+    """Chooses among several possible `orders` of the same lines, and returns one in which TLC accepts the nodes' steps.
 
-    Raises InputError if TLC accepts none of the first `ORDERS_MAX`, and there are more.
+    If TLC accepts none, a rejected order is returned. A single order is returned without running TLC.
+
+    Raises InputError if TLC accepts none of the first `ORDERS_MAX` orders, and there are more.
     """
     runs = [*islice(orders, ORDERS_MAX + 1)]
     if len(runs) == 1:

@@ -24,34 +24,47 @@ from vsync.modelcheck.validation.recorded.writing import Steps
 
 DIFFERENCES_MAX: Final = 3
 VALUE_LENGTH_MAX: Final = 160
-"""A longer value is cut, or left to the details of the report."""
+"""The most characters of a value that a sentence shows. A longer value is cut, or left to the report's details."""
 
 #: The expressions and fields in which a name with a number is a message. Elsewhere it may be a site with a view.
 _OF_MESSAGES: Final = re.compile(r"\b(?:ids?|Ids|Recalled|received|released|e\.m)\b")
-#: And those in which two numbers are the parts of a message on a link, and no end.
+#: The expressions and fields in which a pair of numbers is a message's fragments, and not the endpoint of a link.
 _OF_PARTS: Final = re.compile(r"\b(?:partial|message|accepted|delivered|m)\b")
 
 
 @attrs.define
 class StepValues:
-    """Reads the values of one trace. The `expression` of a value decides what a pair in it stands for."""
+    """Translates the values that TLC prints during the replay of one trace back into the addresses of that trace.
+
+    TLC has numbers for sites and processes. A pair of numbers can stand for a message or for the endpoint of a link, so
+    the methods also take the `expression` that has the value.
+    """
 
     steps: Steps
-    _pairs: dict[tuple[int, int], str] = attrs.field(factory=dict, init=False)  # those that have got an address
+    _pairs: dict[tuple[int, int], str] = attrs.field(factory=dict, init=False)  # the pairs translated so far
 
     def value(self, text: str, expression: str = "") -> Value:
-        """Returns a value with addresses in place of the numbers and pairs that stand for them."""
+        """Parses the TLA+ value `text`, and replaces the numbers and pairs that stand for addresses by those addresses.
+
+        `expression` is the expression that has this value. It decides what a pair of numbers stands for.
+        """
         try:
             return self._named(read_value(text), expression)
         except InputError:  # a set that TLC has not enumerated
             return with_names(text, self.steps.names)
 
     def words(self, text: str, expression: str = "") -> str:
-        """Returns the words for a value."""
+        """Returns the TLA+ value `text` in a readable form for a sentence, with addresses in place of TLC's numbers.
+
+        `expression` is the expression that has this value. It decides what a pair of numbers stands for.
+        """
         return words_for(self.value(text, expression))
 
     def renamed(self, line: str, obstacle: Obstacle) -> str:
-        """Returns a line about an obstacle in TLC's notation, but with those addresses."""
+        """Returns a `line` of the report on a false condition, with the trace's addresses in place of TLC's numbers.
+
+        The values in `obstacle`, which is that condition, show which pairs of numbers stand for addresses.
+        """
         self._pairs.clear()
         for side in obstacle.sides:
             self.value(side.value, obstacle.variable or obstacle.text)
@@ -81,19 +94,22 @@ class StepValues:
 
 
 class _Words(ValueWords):
-    """The words of a counterexample, for values in which each message already has its address."""
+    """Formats values as the explanation of a counterexample does, but shows a message only by its id."""
 
     def of(self, value: Any) -> str:
         return str(value["id"]) if _is_message(value) else super().of(value)
 
 
 def words_for(value: Value) -> str:
-    """Returns the words for a value of `StepValues`."""
+    """Formats a result of `StepValues.value` for use in a sentence."""
     return _Words(Names()).of(value)
 
 
 def contrast(one: Value, other: Value, first: str = "the trace", second: str = "the specification") -> str:
-    """Returns where two such values differ, and what each has there."""
+    """Describes in English where two TLA+ values differ, and what each value has there.
+
+    `first` and `second` say where the values come from, as in "the trace has 3, where the specification has 4".
+    """
     parts = []
     for path, left, right in islice(_differences(one, other), DIFFERENCES_MAX):
         keys = map(words_for, path)
@@ -109,7 +125,11 @@ def contrast(one: Value, other: Value, first: str = "the trace", second: str = "
 
 
 def _differences(one: Value, other: Value, above: tuple[Value, ...] = ()) -> Iterator[tuple[Value, Value, Value]]:
-    """Like `differences`. But of two sets that differ in one element each, it compares those two."""
+    """Yields each path at which two values differ, with what each value has there.
+
+    Unlike `differences`, this shows short tuples whole. And if two sets differ in only one element each, it compares
+    those two elements.
+    """
     if type(one) is type(other) is tuple and len(words_for(one) + words_for(other)) <= VALUE_LENGTH_MAX:
         yield above, one, other
         return

@@ -1,7 +1,7 @@
-"""Says what a site did in a recorded step, and finds the earlier step that has a part in its rejection.
+"""Describes what a site did in a recorded step, and finds an earlier step that helps to explain a rejection.
 
-The sentence is the first of the comment on the action, as in the story of a counterexample. But it gets only values
-that the trace has recorded, since those of the specification may be just what the site did not have.
+The description is the first sentence of the comment on the action, as in the explanation of a counterexample. But only
+values from the trace are filled in, since the specification's values may be just what the site did not have.
 
 Spec: the modules of the protocols.
 """
@@ -22,7 +22,7 @@ from vsync.modelcheck.tlc.facts import Obstacle
 from vsync.modelcheck.validation.recorded.writing import Line
 
 ARGUMENT_LENGTH_MAX: Final = 120
-"""A longer argument is left out. The headline says where to find it."""
+"""The most characters of an argument that a sentence shows. A longer one is left out, and can be read in the trace."""
 #: The names in comments that a trace records under other names.
 _RECORDED_AS: Final = {"u": "t", "k": "view.id", "m.asker": "m.site", "m.by": "by", "known": "groups"}
 _NOT_SHOWN: Final = ("payload", "payloads", "credentials")
@@ -34,10 +34,13 @@ _MESSAGE: Final = re.compile(r"[\d.]+:\d+")
 
 @attrs.frozen(kw_only=True)
 class Related:
-    """A sentence on an earlier step. If it has a `line`, then `PLACE` stands for that in the sentence.
+    """An earlier step that helps to explain why a later step is rejected.
 
-    `sender_action` is the action of that step, if it has sent the packet that the rejected one takes.
-    `is_repeated` says that the rejected step is that one again.
+    Attributes:
+        sentence: What the report says about the earlier step. `PLACE` stands for the step's location.
+        line: The line number of the earlier step, if the sentence is about one particular step.
+        sender_action: The earlier step's action, if that step sent the packet that the rejected step receives.
+        is_repeated: Whether the rejected step is a repetition of the earlier step.
     """
 
     PLACE: ClassVar[str] = "<place>"
@@ -54,7 +57,11 @@ def actor_of(line: Line) -> str:
 
 
 def step_sentence(line: Line, modules: Mapping[str, Module]) -> str:
-    """Returns what a line of a trace says: the comment on its action, and the arguments that this does not name."""
+    """Describes one line of a trace in an English sentence.
+
+    For a protocol step, the sentence comes from the comment on its action in the TLA+ `modules`. Arguments that the
+    comment does not mention follow in parentheses.
+    """
     if "action" not in line:
         return f"{sentence_of(line)}." if "event" in line else f"the simulator makes the move {line.get('move')}."
     actor, action = actor_of(line), str(line["action"])
@@ -73,7 +80,11 @@ def step_sentence(line: Line, modules: Mapping[str, Module]) -> str:
 def _comment_on(
     action: str, actor: str, values: dict[str, str | list[str]], modules: Mapping[str, Module]
 ) -> tuple[str, set[str]] | None:
-    """Returns the comment on an action with these values filled in, and the names of those that it has used."""
+    """Builds a sentence from the specification's comment on `action`, with `actor` and the recorded `values` filled in.
+
+    Returns the sentence and the names of the arguments that it mentions. Returns None if the action has no suitable
+    comment.
+    """
     definition = resolve(modules, *action.partition("!")[::2])
     comment = sentence_for_step(definition, modules[definition.module]).removesuffix(".") if definition else ""
     if not definition or not comment or [len(each) for each in definition.parameters[:1]] != [1]:
@@ -94,7 +105,11 @@ def _comment_on(
 def related_step(
     trace: Sequence[Line], index: int, modules: Mapping[str, Module], obstacles: Sequence[Obstacle]
 ) -> Related | None:
-    """Returns the step that the one at `index` repeats; or else that which has sent its packet, if this matters."""
+    """Looks for an earlier step that helps to explain why the step at `index` is rejected.
+
+    If the rejected step repeats an earlier step, that one is returned. If a false condition in `obstacles` is about a
+    packet, the result describes the step that sent the next packet in the channel. Otherwise the result is None.
+    """
     line = trace[index]
     actor, arguments = actor_of(line), line.get("arguments")
     if not isinstance(arguments, Mapping):
@@ -121,9 +136,10 @@ def related_step(
 
 
 def senders_of_packets(trace: Sequence[Line], index: int) -> list[int] | None:
-    """Returns the indexes of the steps whose packets are in the channel from which the step at `index` takes one.
+    """Finds the packets that are in flight on the channel from which the step at `index` receives.
 
-    The oldest comes first. Returns None if the trace does not say to whom the steps send.
+    Returns the index of the step that sent each packet, the oldest first. Returns None if the trace does not record the
+    recipients of steps.
     """
     line = trace[index]
     receiver, sender = actor_of(line), line["arguments"]["q"]
@@ -152,7 +168,7 @@ def _takes_a_packet(line: Line) -> bool:
 
 
 def _by_path(arguments: Mapping[str, Any], above: str = "") -> Iterator[tuple[str, str | list[str]]]:
-    """Yields the words for each argument, and for each of its fields, such as `view.id`."""
+    """Yields the name and the readable value of each argument, and of each nested field, such as `view.id`."""
     for name, value in arguments.items():
         is_list = isinstance(value, list)
         yield above + name, [_words(each) for each in value] if is_list else _words(value)
@@ -179,7 +195,7 @@ def _words(value: Any) -> str:
 
 
 def _without_unknown(sentence: str) -> str:
-    """Drops the names for which the trace has no value: "the number `number`" becomes "the number"."""
+    """Removes the placeholders for which the trace has no value, so that "the number `number`" becomes "the number"."""
     sentence = re.sub(r"\b((?:the|its) (?:\w+ ){1,2}?)`[^`]*` ?", r"\1", sentence)
     sentence = re.sub(
         r"\b(\w+) `[^`]*`", lambda found: f"{'an' if found[1][0] in 'aeio' else 'a'} {found[1]}", sentence

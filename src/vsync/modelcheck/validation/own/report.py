@@ -1,4 +1,4 @@
-"""Tells a step that a user's trace module rejects, or why a run has no verdict::
+"""Explains a step that a user's trace module rejects, or why a run has no verdict::
 
     According to the trace, r2 takes the step RMRcvCommitMsg.
     This is false in TwoPhase!RMRcvCommitMsg (TwoPhase.tla, line 41):
@@ -48,7 +48,9 @@ def rejection(module: TraceModule, line: Line, stop: Stop) -> Iterator[str]:
 
 
 def problem(module: TraceModule, line: Line, stop: Stop) -> str:
-    """Returns why a run that is not rejected has no verdict at this line."""
+    """Returns the error message for a run whose check had to stop at `line` without a verdict, for the reason
+    `stop`.
+    """
     match stop.kind:
         case "start":
             return f"{module.init} allows no initial state: correct it, or the constants."
@@ -89,7 +91,10 @@ def too_slow(error: TooSlow) -> str:
 
 
 def _unconfirmed(module: TraceModule, line: Line, stop: Stop) -> str:
-    """Returns the error for a step that the trace module allows, but that may be none of the specification."""
+    """Returns the error message for a step that the trace module allows, but that is not confirmed by `Next`.
+
+    Either the specification's next-state relation forbids the step, or that relation is missing or cannot be evaluated.
+    """
     step = f"the step {line['action']}" + " or an unrecorded one before it" * ("Unrecorded" in module.definitions)
     add = f"add the line `NEXT Name` to {module.name}.cfg"
     turn_off = "To check only Step, name a definition that is TRUE."
@@ -116,7 +121,10 @@ def _incomparable(line: Line, reason: str) -> str:
 
 
 def _uncompared(module: TraceModule, line: Line, fields: Iterable[str]) -> str:
-    """Returns the error for a step with a variable that is none of the `fields` of `After`."""
+    """Returns the error message for a step that records a variable which the trace module would not compare.
+
+    `fields` are the variables that are compared, namely the fields of the trace module's `After(e)`.
+    """
     name = next(name for name in line["variables"] if name not in fields)
     problem = f"the step {line['action']} records the variable {_json(name)}, which nothing would compare"
     if "After" not in module.definitions:
@@ -126,7 +134,10 @@ def _uncompared(module: TraceModule, line: Line, fields: Iterable[str]) -> str:
 
 
 def _unknown_action(module: TraceModule, line: Line) -> str:
-    """Returns the sentences on an action that the modules lack, if they tell actions apart by strings; else nothing."""
+    """Returns a hint if the name of the action in `line` occurs nowhere in the trace module, as after a typing error.
+
+    The result is empty if the name occurs, or if the modules do not select actions by strings.
+    """
     action = str(line["action"])
     texts = (each.plain for each in module.modules.values() if _ACTION_FIELD.search(each.plain))
     strings = dict.fromkeys(read_value(string) for text in texts for string in re.findall(STRING, text))

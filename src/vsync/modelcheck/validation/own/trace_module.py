@@ -34,15 +34,15 @@ _REMEDIES: Final = {
 
 @attrs.frozen(kw_only=True)
 class TraceModule:
-    """A trace module, as it was when it was read.
+    """A user's trace module, which connects recorded steps to a specification, as it was read from its files.
 
     Attributes:
-        name: Its name, such as `TraceTwoPhase`.
-        modules: Itself, and all modules that it uses, except the standard ones.
-        library: The folders in which they were looked for.
-        init: The initial predicate.
-        constants: The text of the sections CONSTANTS of its configuration.
-        relation: The next-state relation that its configuration names, if any.
+        name: The module's name, such as `TraceTwoPhase`.
+        modules: The module itself, and all modules that it uses, except the standard ones.
+        library: The folders in which those modules were looked for.
+        init: The name of the initial predicate.
+        constants: The text of the CONSTANTS sections of the module's configuration.
+        relation: The next-state relation that the configuration names, or an empty string.
     """
 
     name: str
@@ -54,16 +54,22 @@ class TraceModule:
 
     @property
     def definitions(self) -> Mapping[str, Definition]:
-        """What it defines itself. An `After` of the specification that it extends means nothing to vsync."""
+        """The definitions in the trace module itself.
+
+        Inherited definitions are left out, so that vsync does not mistake an unrelated `After` in the specification for
+        the trace module's.
+        """
         return self.modules[self.name].definitions
 
     @property
     def reads_constants(self) -> bool:
-        """Whether it uses the `constants` of a log's header."""
+        """Whether the trace module uses the `constants` from the header of a trace."""
         return any("VsyncGiven" in module.uses for module in self.modules.values())
 
     def source(self, given: Packed) -> ModelSource:
-        """Returns what the evaluator loads for a log with these constants."""
+        """Returns the modules and the configuration that the evaluator loads to check a trace with the constants
+        `given`.
+        """
         configuration = f"{self.constants}\nINIT {self.init}\n"
         return ModelSource(
             name=self.name, modules=self.modules, folders=self.library, configuration=configuration, given=given
@@ -71,14 +77,15 @@ class TraceModule:
 
 
 def trace_module_in(place: Path) -> TraceModule | None:
-    """Returns the trace module of a folder, or the one that a file belongs to; None if there is none.
+    """Finds and reads the user's trace module, or returns None if there is none.
 
-    Raises InputError if there are several, or if the module or its configuration cannot work.
+    `place` is a folder to search, or the module's own `.tla` or `.cfg` file. Raises InputError if there are several
+    trace modules, or if the module or its configuration cannot work.
     """
     folder = place.parent if place.is_file() else place
     candidates = [place.with_suffix(".tla")] if place.is_file() else sorted(files_below(place, "Trace*.tla"))
     candidates = [path for path in candidates if re.fullmatch(r"Trace\w*", path.stem) and path.is_file()]
-    # Further down, a model whose name happens to begin so is no attempt at a trace module.
+    # In a subfolder, a module that merely begins with "Trace" and defines no Step is not meant as a trace module.
     candidates = [path for path in candidates if path.parent == folder or _has_step(path)]
     found = [path for path in candidates if path.with_suffix(".cfg").is_file()]
     if len(found) > 1:
@@ -96,7 +103,11 @@ def trace_module_in(place: Path) -> TraceModule | None:
 
 @reading_once()
 def refuse_unread(place: Path, library: Sequence[Path]) -> None:
-    """Raises InputError if a folder without a trace module has none of the modules that the bundled ones read."""
+    """Raises InputError if the check would not read any module from the folder that the user has named.
+
+    Call this if `place` has no trace module. It must then have a copy of some module that vsync's own trace modules
+    use. Those modules are looked up in `library`.
+    """
     folder = place.parent if place.is_file() else place
     names = (f"{name}.tla" for name in bundled_modules() if name.startswith("Trace"))
     roots = (path for name in names if (path := next(files_named(name, library), None)))

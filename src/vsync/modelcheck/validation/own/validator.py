@@ -1,7 +1,7 @@
-"""Has TLC's evaluator follow runs with a user's trace module, and returns a verdict for each.
+"""Has TLC's evaluator replay runs on a user's trace module, and returns a verdict for each run.
 
-All runs share one JVM, into which the module is loaded again whenever the constants differ. TLC sorts strings by their
-first mention, though, so a CHOOSE in one run may depend on the runs before. A rejection therefore counts only once it
+All runs share one JVM, into which the module is loaded again whenever the constants differ. But TLC sorts strings by
+their first mention, so a CHOOSE in one run may depend on the earlier runs. A rejection therefore counts only after it
 has recurred in a fresh JVM, which also explains it.
 """
 
@@ -19,17 +19,17 @@ from vsync.modelcheck.validation.own.verdict import StepsVerdict
 
 STEPS_AT_ONCE: Final = 250
 BYTES_AT_ONCE: Final = 1_000_000
-"""How much the evaluator gets between two reports of progress."""
+"""The evaluator gets steps in portions of at most about this size, and progress is reported after each portion."""
 LOADS_MAX: Final = 200
 BYTES_MAX: Final = 50_000_000
 """TLC never frees a string, nor all of a module. So after this many loads, or bytes of steps, the JVM is replaced."""
 
 
 class Validator:
-    """Validates runs against one trace module. Use it in a `with` statement.
+    """Checks recorded runs against a user's trace module. Use it in a `with` statement.
 
-    Its methods raise InputError if the module has a mistake, and EngineError if TLC fails. `on_accepted` gets the
-    number of further steps that are accepted. `warnings` has those of TLC so far.
+    Its methods raise InputError if the module has a mistake, and EngineError if TLC fails. `on_accepted` reports
+    progress: it is called with the number of newly accepted steps. `warnings` collects TLC's warnings.
     """
 
     def __init__(self, module: TraceModule, on_accepted: Callable[[int], object] = lambda steps: None) -> None:
@@ -75,9 +75,10 @@ class Validator:
         return [verdict for run in runs if (verdict := found[run])]
 
     def shortest_failing(self, runs: Sequence[Run]) -> tuple[int, StepsVerdict] | None:
-        """Returns the index of the shortest rejected run, with its verdict; None if all are accepted.
+        """Checks all `runs`, and returns the index and the verdict of the shortest rejected run.
 
-        If none is rejected, it returns the shortest that cannot be checked.
+        If no run is rejected, the shortest run that cannot be checked is returned instead. Returns None if all runs are
+        accepted.
         """
         found = {run: self._verdict(run) for run in self._by_constants(runs)}
         failing = [run for run, verdict in found.items() if not (verdict and verdict.is_accepted)]
@@ -93,7 +94,7 @@ class Validator:
         return runs.index(shortest), verdict
 
     def _by_constants(self, runs: Iterable[Run]) -> list[Run]:
-        """Returns the runs, with those of equal constants next to each other."""
+        """Returns `runs` reordered so that runs with equal constants are adjacent, which saves reloading the module."""
         alike: dict[Packed, list[Run]] = {}
         for run in runs:
             alike.setdefault(self._constants_of(run), []).append(run)
@@ -103,7 +104,11 @@ class Validator:
         return run.given if self.module.reads_constants else function({})
 
     def _verdict(self, run: Run, *, is_repeated: bool = False) -> StepsVerdict | None:
-        """Returns the verdict on a run; None if it is rejected, but that has to be repeated in a fresh JVM."""
+        """Checks one run, and returns its verdict.
+
+        Returns None if a JVM that has checked other runs rejects this run. The caller must then confirm the rejection
+        in a fresh JVM, with `is_repeated=True`.
+        """
         if run.bad_line:
             return self._undecided(run.bad_line.line, f"{run.bad_line}.")
         if not run.steps:
@@ -163,7 +168,7 @@ class Validator:
         return StepsVerdict(module=self.module.name, line=line, problem=problem, warnings=self._new_warnings())
 
     def _new_warnings(self) -> tuple[str, ...]:
-        """Returns TLC's warnings since the last verdict. It gives each only once."""
+        """Returns the warnings that TLC has given since the last verdict. TLC gives each warning only once."""
         new = self._evaluator.warnings - self.warnings if self._evaluator else set()
         self.warnings |= new
         return tuple(sorted(new))

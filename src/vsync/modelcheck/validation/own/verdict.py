@@ -9,16 +9,16 @@ from vsync.modelcheck.validation.own.steps import Counts
 
 @attrs.frozen(kw_only=True)
 class StepsVerdict:
-    """The verdict on the steps of one run.
+    """The verdict of a user's trace module on the steps of one run.
 
     Attributes:
         module: The name of the trace module.
-        counts: The steps that were accepted; none unless all were.
+        counts: Statistics of the run's steps. They are empty unless all steps were accepted.
         line: The line that is rejected, or that cannot be checked.
         explanation: The report of the rejected step, without its headline.
-        problem: Why that line cannot be checked; then there is no verdict.
-        steps_before: How many steps come before the rejected one.
-        warnings: TLC's own.
+        problem: Why that line cannot be checked. If this is set, the run is neither accepted nor rejected.
+        steps_before: How many steps come before the rejected step.
+        warnings: TLC's warnings.
     """
 
     module: str
@@ -40,11 +40,16 @@ class StepsVerdict:
         return [headline, *self.explanation] if self.explanation else []
 
     def error(self, file: str) -> str:
-        """Returns why there is no verdict, with the place; nothing if there is one."""
+        """Returns an error message with its location in `file` if the run could not be checked, else an empty
+        string.
+        """
         return f"{file}:{self.line}: {self.problem}" if self.problem else ""
 
     def as_json(self) -> dict[str, Any]:
-        """Returns the verdict as a JSON object, with the keys that it has for the bundled modules, where they apply."""
+        """Returns the verdict as a JSON object.
+
+        Where possible, its keys are those of a verdict of vsync's own modules.
+        """
         rejected = {
             "module": self.module,
             "line": self.line,

@@ -1,4 +1,6 @@
-"""Writes the announcements of each start of a node for TraceAnnouncements, beside what its other steps say of them.
+"""Translates the announcements of nodes into TLA+ for TraceAnnouncements, for each run of a node separately.
+
+Each announcement is written together with what the node knew at that moment, according to its other steps.
 
 Spec: TraceAnnouncements.
 """
@@ -39,15 +41,18 @@ def _steps(trace: Sequence[Line]) -> list[Steps]:
 
 
 class _Start:
-    """The announcements of one start. Without the steps of its lifecycle, they are not checked."""
+    """Collects the announcements that a node has sent during one run, from its launch until it stopped.
+
+    An announcement is checked only if the trace also has the lifecycle steps of that run.
+    """
 
     def __init__(self) -> None:
         self.steps: list[tuple[int, str]] = []
         self._number, self._attempt = 0, ""
         self._listed: set[int] = set()
-        self._known: set[int] = set()  # the other nodes of all its lists so far
+        self._known: set[int] = set()  # the other nodes in any list of nodes that this node has had
         self._view: set[int] = set()  # the nodes of the view in which its site announces the watermarks
-        self._offered: dict[int, str] = {}  # the attempt of each node that this attempt has invited or granted
+        self._offered: dict[int, str] = {}  # by node, the attempt that this node has invited or admitted
         self._is_invited = False
 
     def take(self, number: int, line: Line) -> None:

@@ -1,9 +1,11 @@
-"""Writes for TraceSystem what processes have asked of their sites, and what they were told.
+"""Translates the calls of processes, and the events that their sites pass to them, into TLA+ for TraceSystem.
 
-The calls are steps of the trace already. `with_boundary` makes steps of the service events too. It also adds one
-wherever a site has finished an input, since by then the site must have told its processes all that is due. Otherwise a
-last delivery could be missing without any later line being wrong. In the simulator an input ends at the next move, and
-on a node when its clock advances. The last input of a trace has no such end, so a prefix of a correct trace is correct.
+The calls are already steps in the trace. `with_boundary` turns the service events into steps too.
+
+It also adds a step wherever a site has finished handling an input, such as a packet or a call. By that point, the site
+must have passed all due events to its processes. Without that step, a last delivery could be missing, and no later line
+would be wrong. In the simulator, an input ends at the next move. On a node, it ends when the node's clock advances. The
+last input of a trace gets no such step, so a prefix of a correct trace is correct.
 
 Spec: Boundary.
 """
@@ -43,9 +45,13 @@ _GIVES_STATE: Final = ("StateTransfer!Complete", "StateTransfer!Found")
 
 
 def with_boundary(lines: Iterable[Numbered]) -> Iterator[Numbered]:
-    """Yields the lines of a run, with those that concern a process made into steps of Boundary at its `site`."""
+    """Yields the lines of a run, and turns the calls and service events of processes into steps of Boundary.
+
+    Boundary specifies the interface between a process and its site. A further step is inserted wherever a site has
+    finished handling an input.
+    """
     recorded: set[str] = set()  # the processes whose calls are recorded
-    views: dict[str, dict[str, Any]] = {}  # for those whose settings are too: their latest view of each group
+    views: dict[str, dict[str, Any]] = {}  # if a process's settings are recorded too: its latest view of each group
     # For each site whose present input may have made events due: its clock, and the last line that may have done so.
     inputs: dict[str, tuple[Any, int]] = {}
     for number, line in _steps_before_their_events(lines):
@@ -77,7 +83,10 @@ def with_boundary(lines: Iterable[Numbered]) -> Iterator[Numbered]:
 
 
 def lacks_calls(lines: Iterable[Line]) -> bool:
-    """Whether the groups take a step for a process whose calls are not recorded."""
+    """Returns whether a site multicasts or ends a flush for a process whose calls the trace does not record.
+
+    TLC then cannot compare those steps with what the process asked for.
+    """
     recorded: set[str] = set()
     for line in lines:
         match line:
@@ -92,7 +101,7 @@ def lacks_calls(lines: Iterable[Line]) -> bool:
 
 
 def boundary_step(line: Line, known: GroupNames) -> str:
-    """A step of Boundary as a TLA+ record."""
+    """Returns a step of Boundary, such as a call of a process or an event for it, as a TLA+ record."""
     action = line["action"]
     fields: dict[str, Any] = {"action": f'"{action}"'}
     if action in (ASK_DELIVERY, CONFIRM_DELIVERY):
@@ -115,7 +124,7 @@ def boundary_step(line: Line, known: GroupNames) -> str:
 
 
 def _notice(line: Line, known: GroupNames) -> str:
-    """A service event as a Boundary!Notice."""
+    """Returns a service event as the TLA+ record Boundary!Notice, in which a site passes an event to a process."""
     event, group = line["event"], 0
     match event:
         case "multicast":
@@ -139,7 +148,10 @@ def _notice(line: Line, known: GroupNames) -> str:
 
 
 def _action_of(line: Line, *, is_recorded: bool) -> str | None:
-    """The action of Boundary that a line of a process stands for, if any."""
+    """Returns the action of Boundary that corresponds to a line of a process, or None if there is none.
+
+    `is_recorded` says whether the trace records the calls of that process.
+    """
     if "action" in line:
         action = str(line["action"])
         if action in _GIVES_STATE:
@@ -153,15 +165,20 @@ def _action_of(line: Line, *, is_recorded: bool) -> str | None:
 
 
 def _is_in_log_of_site(line: Line) -> bool:
-    """Whether the site itself wrote a line that names it. Its node and its witness go on after it has crashed."""
+    """Returns whether `line` was written by the site that it names, which shows that the site was still running.
+
+    The site's node, and the witness that answers on the site's behalf, can still write lines after the site has
+    crashed.
+    """
     return "node" not in line and line.get("action") != "SiteViews!Testify"
 
 
 def _steps_before_their_events(lines: Iterable[Numbered]) -> Iterator[Numbered]:
-    """Yields the lines, with each event behind the step that has caused it.
+    """Yields the lines, reordered so that each service event follows the protocol step that has caused it.
 
-    That is their order already, except when the simulator crashes a process. Its site still sends the multicasts that
-    waited for a batch, but the trace has their events and the crash first, and the steps afterwards.
+    That is their order already, except when the simulator crashes a process. The process's site still sends the
+    multicasts that were waiting for a batch. But the trace has their events and the crash first, and the steps
+    afterwards.
     """
     early: deque[Numbered] = deque()
     is_early = False  # whether a process is crashing, and no step has come yet

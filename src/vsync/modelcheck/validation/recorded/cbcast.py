@@ -28,7 +28,7 @@ from vsync.modelcheck.validation.recorded.writing import (
 
 
 def _process_steps(trace: Sequence[Line]) -> Steps:
-    """The steps of Flush and Cbcast, with the agreed views of the group."""
+    """Translates the steps of Flush and Cbcast in `trace` into TLA+, together with the agreed views of their group."""
     names = SiteNames()
     groups: dict[int, list[str]] = {}
     taken = actions(trace, ("Flush", "Cbcast"), "process")
@@ -83,7 +83,7 @@ def _process_step(line: Line, names: Names) -> str:
 
 
 def _arrived(action: str, arguments: Mapping[str, Any], names: Names) -> dict[str, Any]:
-    """The arguments of a step that say what has arrived: a packet, or the news of a view."""
+    """Returns the TLA+ fields that describe the packet or the new view that a step receives. Other steps have none."""
     match action:
         case "Flush!Receive":
             return {"ids": messages((arguments["message"], *arguments.get("carried", ())), names)}

@@ -1,7 +1,10 @@
-"""Follows the configurations of groups through a trace. Groups itself leaves their keys and values out.
+"""Reconstructs the configuration of each group, a map of keys to values, from a trace.
 
-A setting counts with the key and value that its own site has proposed, whatever other sites say that they apply. A
-process has one change in flight at a time. So when the first site applies a setting of p, that is the latest of p.
+The specification Groups leaves those keys and values out, so they are tracked here.
+
+Each setting has the key and value that the requesting process's site has proposed, whatever other sites claim to apply.
+A process has only one change in flight at a time. So when the first site applies a setting of the process p, it must be
+the latest setting that p has proposed.
 
 Spec: Boundary, TraceContents.
 """
@@ -15,7 +18,7 @@ from vsync.modelcheck.validation.recorded.writing import Line
 from vsync.traces.calls import digest_of
 
 _Epoch = tuple[str, int]
-"""A site view, and how often changes have been applied in it."""
+"""Identifies an epoch by the digest of its site view, and by how often group changes have been applied in that view."""
 
 
 class Setting(NamedTuple):
@@ -25,18 +28,23 @@ class Setting(NamedTuple):
 
 
 class Configurations:
-    """`at_view` has the digest of a group's configuration at the beginning of a view, by its group and number."""
+    """Reconstructs the configurations of groups, which map keys to values, from the lines of a trace.
+
+    `at_view` maps a group and a view number to the digest of the group's configuration at the beginning of that view.
+    """
 
     def __init__(self) -> None:
         self.at_view: dict[tuple[str, int], str] = {}
-        self._proposed: dict[str, Setting] = {}  # the latest of each process
+        self._proposed: dict[str, Setting] = {}  # the latest setting that each process has proposed
         self._epochs: dict[str, _Epoch] = {}  # of each site
-        self._settings: dict[_Epoch, list[Setting]] = {}  # with which each epoch begins
-        self._digests: dict[_Epoch, dict[str, str]] = {}  # of the groups that have changed then
+        self._settings: dict[_Epoch, list[Setting]] = {}  # the settings applied at the start of each epoch
+        self._digests: dict[_Epoch, dict[str, str]] = {}  # of the configurations of the groups that each epoch changes
         self._current: defaultdict[str, dict[str, str]] = defaultdict(dict)
 
     def follow(self, line: Line) -> list[Setting]:
-        """Takes the next line, and returns the settings that it applies."""
+        """Processes the next line of the trace, and returns the configuration settings that its step applies, if
+        any.
+        """
         match line.get("action"):
             case "Groups!Configure":
                 asked = line["arguments"]

@@ -1,4 +1,4 @@
-"""Writes for TraceContents what each process has received, beside what was sent to it.
+"""Translates what each process has received into TLA+ for TraceContents, together with what was sent to it.
 
 Spec: TraceContents.
 """
@@ -39,19 +39,24 @@ def _steps(trace: Sequence[Line]) -> list[Steps]:
 
 
 class _Run:
-    """Writes the lines of one trace. `survey` has to see all of them before `steps_of` gets the first."""
+    """Translates the lines of one trace into steps of TraceContents, in two passes.
+
+    Call `survey` for every line first, to learn what was sent. Then call `steps_of` for every line.
+    """
 
     def __init__(self) -> None:
-        self.handed: set[str] = set()  # the processes whose nodes record what they hand them
+        self.handed: set[str] = set()  # the processes whose nodes record each event that they pass to them
         self._messages: dict[str, tuple[str, str]] = {}  # the description and the digest of each, by its name
         self._states: dict[tuple[str, int, str, str], str] = {}  # by group, view, donor and joiner
         self._configurations = Configurations()
         self._started: set[str] = set()  # the processes so far whose contents are recorded
-        self._sites: set[str] = set()  # the sites of these
-        self._site_views: dict[str, Sequence[str]] = {}  # the latest that each site knows
+        self._sites: set[str] = set()  # the sites of those processes
+        self._site_views: dict[str, Sequence[str]] = {}  # the members of each site's latest view
 
     def survey(self, line: Line) -> None:
-        """Notes what a line sends."""
+        """Notes any message, state or setting that `line` sends, so that it can later be compared with what is
+        received.
+        """
         self._configurations.follow(line)
         match line.get("action"):
             case "Groups!Multicast":
@@ -102,7 +107,9 @@ class _Run:
                 yield from self._state(p, "LoadState", line["arguments"], line["arguments"]["donor"], p)
 
     def _released(self, line: Line) -> Iterator[tuple[str, dict[str, Any]]]:
-        """Yields the step of a service event, if it has one."""
+        """Yields the action and the arguments of the TraceContents step for a service event, if that event is
+        checked.
+        """
         match line.get("label") or line.get("event"):
             case "deliver" if "digest" in line:
                 what, sent = self._messages.get(line["message"], ("message", "nothing"))
@@ -135,7 +142,11 @@ class _Run:
     def _state(
         self, p: str, action: str, got: Line, donor: str, joiner: str
     ) -> Iterator[tuple[str, str, dict[str, Any]]]:
-        """Yields the comparison with what the donor has saved. If it has not recorded that, the line is not checked."""
+        """Yields a step that compares the digest of a transferred state, `got`, with the state that the donor has
+        saved.
+
+        Nothing is yielded if the donor has not recorded its state, so the line is not checked.
+        """
         for whom in (joiner, ""):  # a donor that cannot stream saves for all joiners at once
             if saved := self._states.get((got["g"], got["view"], donor, whom)):
                 yield p, action, {"got": _digests_of_state(got), "sent": saved}
@@ -143,7 +154,9 @@ class _Run:
 
 
 def _subject(line: Line) -> str:
-    """What a process gets in a line, in words; empty if it gets nothing."""
+    """Describes what a process receives in `line`, such as "message 2.1.1:3". The result is empty if it receives
+    nothing.
+    """
     match line:
         case {"event": "deliver", "message": name}:
             return f"message {name}"

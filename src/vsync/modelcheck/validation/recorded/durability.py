@@ -40,7 +40,7 @@ def _steps(trace: Sequence[Line]) -> list[Steps]:
         for number, line in actions(trace, ("Durability",), "node"):
             services[line["variables"]["service"]].append((number, line))
         for lines in services.values():
-            # The first pass finds the nodes. Their order has to be kept, because it breaks ties between logs.
+            # The first pass finds the nodes. Their numbers must preserve their order, which breaks ties between logs.
             first = _Service()
             for number, line in lines:  # noqa: B007  (the error names the line)
                 first.step(line)
@@ -59,7 +59,7 @@ def _steps(trace: Sequence[Line]) -> list[Steps]:
 
 
 class _Service:
-    """Writes the values in the steps of one service."""
+    """Translates the recorded steps of the members of one logged service into TLA+."""
 
     def __init__(self, nodes: Iterable[str] = ()) -> None:
         self.nodes = SiteNames()
@@ -95,7 +95,10 @@ class _Service:
         self._source = counts | {"starter": self._starter}
 
     def step(self, line: Line) -> str:
-        """Return a step as a record: its action, its node, its arguments, and the variables ``after`` it."""
+        """Return a step as a TLA+ record with its action, its node and its arguments.
+
+        The field ``after`` has the variables after the step.
+        """
         name = line["action"].partition("!")[2]
         if name not in self._arguments:
             raise ValueError(line["action"])

@@ -2,7 +2,7 @@
 
 Steps of the environment are added between the recorded ones: time passes, a packet arrives, a site pauses. They are
 derived from ``at_ms`` and ``source`` in the moves of the trace, and the recorded variables must agree with them. The
-trace does not record for whom the oldest site of a large view vouches, so there the detector's own record is trusted.
+oldest site of a large view vouches for others. The trace does not say for whom, so the detector's record is trusted.
 
 Spec: TraceFailureDetector.
 """
@@ -32,17 +32,17 @@ _PACE: Final = Pace()
 _ATTENDING: Final = ("Hear", "Trust", "Discard")
 _ACTIONS: Final = ("Watch", "Beat", "Suspect", "Doubt", "Blame", *_ATTENDING)
 _COUNTED: Final = ("silence", "waited", "longest", "timeout", "withdrawn")
-#: The moves that can bring a view, but do not tell their site the time.
+#: The moves that can bring a view, but do not let their site read its clock.
 _WITHOUT_TIME: Final = ("change_nodes", "restrict", "count_on")
 #: Larger than any time in a trace.
 _INFINITY: Final = 1_000_000_000
 
 
 class _Observer:
-    """A site with a failure detector, and its steps so far.
+    """Collects the steps of one site's failure detector, and adds the passing of time between them.
 
-    ``now_ms`` is when the site last read its clock, ``due_ms`` when its next heartbeat is due, if any, and
-    ``slow_until_ms`` the end of its overload.
+    ``now_ms`` is when the site last read its clock. ``due_ms`` is when its next heartbeat is due, if any.
+    ``slow_until_ms`` is when the site's simulated overload ends.
     """
 
     def __init__(self, site: str) -> None:
@@ -55,11 +55,17 @@ class _Observer:
         self.crashed = False
 
     def add(self, number: int, action: str, **fields: Any) -> None:
-        """Add a step. Without variables in ``fields``, it is one of the environment."""
+        """Add a step for the line ``number``.
+
+        If ``fields`` has no recorded variables, it is a step of the environment.
+        """
         self.steps.append((number, record({"action": f'"{action}"', "s": self.own_number, "shown": "FALSE"} | fields)))
 
     def wait(self, number: int, until_ms: int) -> None:
-        """Let time pass. If the site is too late with its heartbeat, and has taken no step meanwhile, it was paused."""
+        """Add the steps that advance the site's clock to ``until_ms``. ``number`` is the line to which they belong.
+
+        If the site has missed the time for its heartbeat without taking any step, the delay is written as a pause.
+        """
         late_ms = 0 if self.due_ms is None else until_ms - max(self.due_ms, self.now_ms)
         slow = truth(self.now_ms < self.slow_until_ms)
         if late_ms > _PACE.slack_ms:
@@ -81,9 +87,10 @@ class _Observer:
 
 
 class _Observers:
-    """Collects the steps of all sites while the lines of a trace are read.
+    """Collects the failure detectors' steps of all sites, while the lines of a simulated trace are read in order.
 
-    ``move`` is the last move. ``untaken`` is its line, if it delivers a packet for which no site has taken a step yet.
+    ``move`` is the simulator's latest move. If that move delivers a packet for which no site has taken a step yet,
+    ``untaken`` is the move's line number.
     """
 
     def __init__(self) -> None:
@@ -117,7 +124,10 @@ class _Observers:
             site.take(number, line)
 
     def _heard(self, line: Line) -> str:
-        """Whose heartbeat has arrived: that of the last packet's sender, or of a site that it vouched for."""
+        """Return the site that the latest packet shows to be alive.
+
+        That is normally the packet's sender. In a large view, the oldest site's packets also vouch for other sites.
+        """
         source, view = self.move["source"], line["variables"]["view"]
         vouches = self.untaken is None and "datagram" in self.move and len(view) > FEW and view[0] == source
         return str(line["arguments"]["t"] if vouches else source)
@@ -147,7 +157,10 @@ class _Observers:
             site.wait(number, int(self.move["at_ms"]))
 
     def finish_arrival(self) -> None:
-        """Record the arrival of a packet for which the site has taken no step."""
+        """Add a step for the arrival of the latest move's packet, if the receiver's failure detector has recorded none.
+
+        Call this before the next move. No step is added if the packet was a copy of a damaged datagram.
+        """
         site = self.sites.get(str(self.move.get("destination")))
         channel = str(self.move.get("source")), str(self.move.get("destination"))
         if self.untaken and not self.link_has_acted and self.damaged_copies[channel]:
@@ -159,7 +172,7 @@ class _Observers:
 
 
 def _detector_steps(trace: Sequence[Line]) -> list[Steps]:
-    """The steps of each site, in the order in which the sites first appear."""
+    """Translates the failure detectors' steps in `trace` into TLA+, and returns a separate part for each site."""
     observers = _Observers()
     for number, line in enumerate(trace, start=2):
         try:
@@ -182,7 +195,7 @@ def _arguments(arguments: Mapping[str, Any], names: Names) -> Iterator[tuple[str
 
 
 def _variables(variables: Mapping[str, Any], names: Names) -> dict[str, Any]:
-    """The variables of the site after a step."""
+    """Returns the TLA+ fields for the recorded variables of a site's failure detector after a step."""
     counted = {
         name: set_of(f"<<{names(t)}, {int(value)}>>" for t, value in variables[name].items()) for name in _COUNTED
     }

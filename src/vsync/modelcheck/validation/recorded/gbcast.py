@@ -85,7 +85,9 @@ _SMALL: Final[dict[str, Any]] = {"lent": [], "awaited": []}
 
 
 def _member_steps(trace: Sequence[Line]) -> Steps:
-    """The steps of Gbcast and the protocols below it, with the agreed views of the sites."""
+    """Translates the steps of Gbcast and the protocols below it into TLA+, together with the agreed views of the
+    sites.
+    """
     names = SiteNames()
     taken = actions(trace, MODULES, "site")
     members = {line["site"] for _, line in taken}
@@ -108,7 +110,10 @@ def _member_steps(trace: Sequence[Line]) -> Steps:
 
 
 def _views_of_sites(trace: Sequence[Line], taken: list[tuple[int, Line]]) -> list[list[str]]:
-    """The agreed views of the sites; if SiteViews is not recorded, the views that Flush was told of."""
+    """Returns the members of each view of the sites, in the order of the views.
+
+    They come from the steps of SiteViews. If those are not recorded, they come from the steps of Flush in `taken`.
+    """
     initial = initial_sites(trace)
     views: dict[int, list[str]] = {1: initial} if initial else {}
     for number, line in actions(trace, ("SiteViews",), "site"):
@@ -120,7 +125,7 @@ def _views_of_sites(trace: Sequence[Line], taken: list[tuple[int, Line]]) -> lis
             if line["action"] == "Flush!Forward":
                 view = line["arguments"]["view"]
                 views.setdefault(view["id"], view["members"])
-        for _, line in taken:  # if no site was told of a view, the members that continue in the next one are enough
+        for _, line in taken:  # if no site has recorded a view, its survivors are enough
             if line["action"] == "Flush!Forward":
                 views.setdefault(line["arguments"]["view"]["id"] - 1, line["arguments"]["continuing"])
         views.pop(0, None)
@@ -130,7 +135,11 @@ def _views_of_sites(trace: Sequence[Line], taken: list[tuple[int, Line]]) -> lis
 
 
 def member_step(line: Line, names: Names, before: Mapping[str, Any] | None) -> dict[str, Any]:
-    """The fields of a step, with the variables that differ from those of the site's previous step, if any."""
+    """Translates one step of a site's multicast protocols into the fields of a TLA+ record.
+
+    Only the variables that the step changes are written. `before` has the variables after the site's previous step, and
+    is None for its first step.
+    """
     action, arguments = line["action"], line["arguments"]
     fields: dict[str, Any] = {
         "action": f'"{action}"',
@@ -152,7 +161,7 @@ def member_step(line: Line, names: Names, before: Mapping[str, Any] | None) -> d
 
 
 def _argument(name: str, arguments: Mapping[str, Any], names: Names) -> dict[str, Any]:
-    """An argument of a step, under its name in the Trace module."""
+    """Translates the recorded argument `name` of a step into the TLA+ fields that the Trace module expects."""
     match name:
         case "q":
             return {"q": names(arguments["q"])}
@@ -176,7 +185,10 @@ def _argument(name: str, arguments: Mapping[str, Any], names: Names) -> dict[str
 
 
 def _variable(name: str, value: Any, before: Any, names: Names) -> Any:
-    """The new value of a variable, in the form that the Trace module reads."""
+    """Translates the `value` of the variable `name` after a step into TLA+.
+
+    For the variable `heard`, only the rows that differ from the previous value, `before`, are written.
+    """
     match name:
         case "received":
             return set_of(f"<<{message(m, names)}, {int(number)}>>" for m, number in value.items())

@@ -53,7 +53,7 @@ _INTEGERS: Final = 1 << 31  # the integers of TLC are below this
 
 
 class GroupNames:
-    """The numbers that stand for the sites, processes, groups and words of a trace."""
+    """Numbers the sites, processes, groups and strings of a trace, and writes values that contain them in TLA+."""
 
     def __init__(self) -> None:
         self.sites = SiteNames()
@@ -69,17 +69,20 @@ class GroupNames:
         }
 
     def number_groups(self) -> None:
-        """Number the created groups by their addresses: in that order a process sees views that come together."""
+        """Number the created groups in the order of their addresses.
+
+        The order matters, because a process that gets views of several groups at once sees them in that order.
+        """
         for g in sorted(self._creations, key=Address.parse):
             self.groups(g)
 
     def of_groups(self) -> str:
-        """The symbolic names of the groups so far, in the order of their numbers."""
+        """Return a TLA+ sequence that has, for each group so far, the number that stands for the group's name."""
         names = (self._creations.get(g, {"name": g})["name"] for g in self.groups.numbers)
         return self.words.sequence(names)
 
     def numbers(self) -> dict[str, int]:
-        """The numbers of all sites, processes and groups so far."""
+        """Return the number of each site, process and group so far, by its address."""
         return self.sites.numbers | self.sites.processes | self.groups.numbers
 
     def process(self, name: str) -> int:
@@ -102,12 +105,12 @@ class GroupNames:
         return set_of(str(self.group(q) if q.startswith("g") else self.process(q)) for q in to)
 
     def id(self, id: str) -> str:
-        """The identifier of a multicast."""
+        """Return a message id such as `2.1.3:7` as a TLA+ pair of the sender's number and the sequence number."""
         sender, _, number = id.rpartition(":")
         return f"<<{self.process(sender)}, {int(number)}>>"
 
     def ids(self, ids: Sequence[str]) -> str:
-        """The identifiers of the multicasts of a batch."""
+        """Return the message ids of a batch of multicasts as a TLA+ sequence."""
         return f"<<{', '.join(map(self.id, ids))}>>"
 
     def newcomers(self, newcomers: Sequence[Sequence[str]]) -> str:
@@ -122,7 +125,10 @@ class GroupNames:
         return record(fields)
 
     def shown(self, credentials: str, group: str) -> str:
-        """A text that identifies the credentials without revealing them: "right" for those of the group."""
+        """Return a TLA+ string that identifies `credentials` without revealing them.
+
+        The string is "right" if they are the credentials with which `group` was created, and otherwise a number.
+        """
         is_right = group in self._creations and credentials == self._creations[group]["credentials"]
         return '"right"' if is_right else f'"{self.words(credentials)}"'
 
@@ -130,7 +136,10 @@ class GroupNames:
         return f"<<{', '.join(self.change(change) for change in changes)}>>"
 
     def change(self, change: Mapping[str, Any]) -> str:
-        """A change as a TLA+ record; if it concerns all groups, it names none."""
+        """Return a change of a group, such as a join or a leave, as a TLA+ record.
+
+        The failure of a process concerns all groups, so its field `group` is 0.
+        """
         kind = change["change"]
         if kind not in ("create", "add", "enrol", "refuse", "leave", "fail", "configure"):
             raise ValueError(kind)
@@ -145,9 +154,10 @@ class GroupNames:
 
 
 def group_step(line: Line, known: GroupNames, before: Mapping[str, Any] | None, settings: Sequence[Setting]) -> str:
-    """A step as a TLA+ record, with the variables that differ from those of the site's previous step, if any.
+    """Returns a step of Groups as a TLA+ record, which has only the variables that the step changes.
 
-    `settings` are those that it applies, if the trace records how members are told of them.
+    `before` has the variables after the site's previous step, and is None for its first step. `settings` are the
+    configuration settings that the step applies. They are empty unless the trace records how members learn of settings.
     """
     variables, before = line["variables"], before or _INITIAL
     fields: dict[str, Any] = {"action": f'"{line["action"]}"'}
@@ -161,17 +171,17 @@ def group_step(line: Line, known: GroupNames, before: Mapping[str, Any] | None, 
 
 
 def checksum(payload: Any) -> int:
-    """The number that stands for the body of a message."""
+    """Returns a checksum of a message's body that fits into TLC's integers, and that stands for the body in TLA+."""
     return zlib.crc32(json.dumps(payload, sort_keys=True).encode()) % _INTEGERS
 
 
 def ticket_of(fields: Mapping[str, Any]) -> int:
-    """The number that stands for the ticket of a call of flush."""
+    """Returns the ticket that identifies a call of `flush` in the recorded `fields`, reduced to fit TLC's integers."""
     return int(fields["ticket"]) % _INTEGERS
 
 
 def _argument(name: str, line: Line, known: GroupNames) -> dict[str, Any]:
-    """An argument of a step, under its name in the Trace module."""
+    """Translates the recorded argument `name` of a step into the TLA+ fields that the Trace module expects."""
     arguments = line["arguments"]
     match name:
         case "p" | "q":

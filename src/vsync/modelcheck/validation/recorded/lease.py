@@ -1,4 +1,6 @@
-"""Writes the steps of leases for TraceLease, for each site separately, and with its votes on views between them.
+"""Translates the steps of leases into TLA+ for TraceLease, for each site separately.
+
+A site's votes on new views are included between its steps of Lease.
 
 Spec: TraceLease.
 """
@@ -50,14 +52,17 @@ def _steps(trace: Sequence[Line]) -> list[Steps]:
 
 
 class _Site:
-    """The steps of one site. ``granted`` has the grants so far of each site that records them."""
+    """Collects the steps of Lease and the votes of one site, in TLA+.
+
+    ``granted`` is shared between the sites. For each site that records its steps, it has the leases granted so far.
+    """
 
     def __init__(self, who: str, granted: Mapping[str, set[_Grant]]) -> None:
         self.names = SiteNames()
         self.names(who)
         self.steps: Packed[tuple[int, str]] = Packed()
         self._who, self._granted = who, granted
-        self._views: dict[int, int] = {}  # the place of each among the views of TraceLease, whose first is empty
+        self._views: dict[int, int] = {}  # each view's position in TraceLease's views, of which the first is empty
         self._voters = "{}"
         self._voted_in = 0
         self._now_ms: int | None = None
@@ -77,7 +82,7 @@ class _Site:
             fields |= recipients(line, self.names)
             self.steps.append((number, record(fields | {"lease": int(variables["lease"])})))
             if action == "Lease!Install" and line["arguments"]["view"]["id"] == self._voted_in:
-                self._vote(number, [])  # it has voted in this view before its leases have followed
+                self._vote(number, [])  # the site voted in this view before Lease had installed the view
 
     def _vote(self, number: int, out: Sequence[str]) -> None:
         view = self._views.get(self._voted_in, 0)

@@ -1,11 +1,11 @@
-"""Writes the steps of the nodes' lifecycles for ``TraceLifecycle``, for each cluster separately.
+"""Translates the lifecycle steps of nodes into TLA+ for ``TraceLifecycle``, for each cluster separately.
 
-Most lines are one step. Some are several: a node that installs a view may be the first to show that it was committed,
-and may become guarded and accept the next one at once. A site ends in the specification when it resigns or is excluded,
-which is before the code replaces its attempt.
+Most lines become one step, but some become several. For example, a node that installs a view may be the first to show
+that the view was committed. In the same line, the node may also take the steps Accept and Guard. In the specification,
+a site ends when it resigns or is excluded, which is before the code begins the node's next attempt to join.
 
-A cluster is checked only if all its nodes have data directories, since the others store nothing to compare. A log is
-missing if the steps refer to what happened in it. So a listed node that has never run needs none.
+A cluster is checked only if all its nodes have data directories, since other nodes store nothing to compare. A node's
+log counts as missing only if other steps refer to events in it. So a listed node that has never run needs no log.
 
 Spec: TraceLifecycle.
 """
@@ -41,7 +41,7 @@ _ACTIONS: Final = (
 
 def _steps(trace: Sequence[Line]) -> list[Steps]:
     clusters: dict[str, list[_Numbered]] = defaultdict(list)
-    attempts: dict[str, int] = {}  # the first line of each
+    attempts: dict[str, int] = {}  # the first line of each attempt
     number, parts = 0, []
     try:
         for number, line in actions(trace, ("Lifecycle",), "node"):
@@ -72,7 +72,7 @@ def _context(line: Line) -> Any:
 
 
 def hellos_in(line: Line) -> Iterable[Line]:
-    """The announcements of other nodes on which a step rests."""
+    """Return the announcements ("hellos") from other nodes that are arguments of the lifecycle step in ``line``."""
     match line["arguments"]:
         case {"others": others}:
             return [*others.values()]
@@ -88,7 +88,10 @@ def _missing_log(node: int, evidence: str) -> InputError:
 
 
 def _stored(lines: list[_Numbered]) -> list[_Numbered]:
-    """Leave out the last steps before a crash, if the next start shows that the crash came before they were stored."""
+    """Return the lifecycle steps without those whose effects were lost in a crash.
+
+    A node's last steps before a crash are left out if its next run finds a disk without their effects.
+    """
     by_node: dict[str, list[_Numbered]] = defaultdict(list)
     lost: set[int] = set()
     for number, line in lines:
@@ -100,10 +103,13 @@ def _stored(lines: list[_Numbered]) -> list[_Numbered]:
 
 
 def _not_on(disk: Line, steps: list[_Numbered]) -> list[int]:
-    """The numbers of the last steps of a node, which a crash has kept from this disk.
+    """Return the line numbers of a node's last ``steps`` whose effects did not reach the disk before a crash.
 
-    One input can cause several steps, as Learn and Confirm, which are stored afterwards. So only steps with the time of
-    the last one can be lost. A disk that lacks an earlier step has lost what was stored, and TLC has to see that.
+    ``disk`` is what the node finds when it restarts. One input can cause several steps, such as Learn and Confirm,
+    which are stored together afterwards. So only the steps with the same time as the last step can be lost.
+
+    If the disk also lacks an earlier step, it has lost stored data. The result is then empty, so that TLC sees the
+    loss.
     """
     unstored: list[int] = []
     for number, line in reversed(steps):
@@ -116,7 +122,11 @@ def _not_on(disk: Line, steps: list[_Numbered]) -> list[int]:
 
 
 class _Cluster:
-    """The steps of one cluster. A node of the specification is a number, whose latest owner takes its steps."""
+    """Translates the lifecycle steps of the nodes of one cluster into TLA+.
+
+    The specification identifies a node by its number. If a number has been given to a new node, later steps of its old
+    owner are ignored.
+    """
 
     def __init__(self, founders: int) -> None:
         self._founders = self._nodes = founders
@@ -133,13 +143,16 @@ class _Cluster:
         self._number = 0
 
     def written(self) -> Steps:
-        """Return the steps so far. Lists, views and disks are written once, and named by their places."""
+        """Return the steps so far, ready for TLC.
+
+        Each list of nodes, view and disk state is written once into a table, and the steps refer to it by its position.
+        """
         tables = {"lists": self._lists, "views": self._views, "disks": self._disks}
         prologue = "".join(f",\n {name} |-> <<{', '.join(table.numbers)}>>" for name, table in tables.items())
         return Steps(prologue=f"founders |-> {self._founders}{prologue}", processes=self._nodes, steps=self._steps)
 
     def add(self, number: int, line: Line) -> None:
-        """Write the steps of a line."""
+        """Translate one recorded lifecycle ``line``, whose line number is ``number``, into one or more TLA+ steps."""
         action, context = line["action"].partition("!")[2], _context(line)
         if action not in _ACTIONS.split():
             raise ValueError(action)

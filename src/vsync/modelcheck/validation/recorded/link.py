@@ -41,7 +41,7 @@ End = tuple[int, Address, str]
 
 
 def _link_steps(trace: Sequence[Line]) -> list[Steps]:
-    """The steps of each pair of sites, in the order of their first steps."""
+    """Translates the steps of links in `trace` into TLA+, and returns a separate part for each pair of sites."""
     pairs: dict[tuple[int, int], list[Numbered]] = {}
     for number, line in actions(trace, ("Link",), "site"):
         try:
@@ -56,7 +56,10 @@ def _link_steps(trace: Sequence[Line]) -> list[Steps]:
 
 
 def _begun_and_crashed(trace: Sequence[Line]) -> list[End]:
-    """The starts and crashes of the sites."""
+    """Returns each start and each crash of a site in a simulated trace, with its line number.
+
+    Raises InputError if the trace has none, as when it lacks the move that starts the first sites.
+    """
     ends: list[End] = []
     running: set[str] = set()
     for number, line in enumerate(trace, start=2):
@@ -76,7 +79,10 @@ def _unreadable(number: int, error: Exception) -> InputError:
 
 
 class _Pair:
-    """The steps of the links between two sites."""
+    """Translates the steps of the links between two nodes into TLA+.
+
+    An *end* of a link is one incarnation of one of the two nodes.
+    """
 
     def __init__(self, sites: tuple[int, int], lines: list[Numbered], ends: list[End]) -> None:
         self.sites = sites
@@ -87,7 +93,10 @@ class _Pair:
         self.before: dict[tuple[str, str], Mapping[str, Any]] = {}  # the last variables of each end
 
     def steps(self) -> Steps:
-        """All steps, with the loss or repetition of a datagram right after the step that sends it."""
+        """Return all steps of the pair in TLA+.
+
+        If a datagram is lost or duplicated, a step for that is added right after the step that sends the datagram.
+        """
         steps = [
             (number, record({"action": f'"{what}"', "shown": '""', "p": self._end(site)}))
             for number, site, what in self.begun_and_crashed
@@ -119,7 +128,7 @@ class _Pair:
         )
 
     def _received(self) -> Counter[int]:
-        """For each line that sends a datagram, how often that arrives."""
+        """Return how often each datagram arrives, by the number of the line that sends the datagram."""
         sent: dict[str, int] = {}
         received: Counter[int] = Counter()
         for number, line in self.lines:
@@ -135,7 +144,9 @@ class _Pair:
     # -- Steps ----------------------------------------------------------------------------------
 
     def _step(self, line: Line) -> dict[str, Any]:
-        """A step as the fields of a record, with the variables after it."""
+        """Return the TLA+ fields for one recorded step of a link: its action, its arguments and the resulting
+        variables.
+        """
         action, arguments, variables = line["action"], line["arguments"], line["variables"]
         fields: dict[str, Any] = {"action": f'"{action}"', "p": self._end(line["site"])}
         if "q" in arguments:
@@ -155,7 +166,7 @@ class _Pair:
         return fields | {"shown": '"end"', "now": self._now(before, variables)}
 
     def _peers(self, who: Address, variables: Mapping[str, Any]) -> dict[str, Any]:
-        """The variables of a site about the other one."""
+        """Return the TLA+ fields for what the site ``who`` knows about the incarnations of the pair's other node."""
         other = self.sites[1 - self.sites.index(who.site)]
         linked = [Address.parse(q) for q in variables["linked"]]
         return {
@@ -166,7 +177,9 @@ class _Pair:
         }
 
     def _now(self, before: Mapping[str, Any], variables: Mapping[str, Any]) -> str:
-        """The variables of an end that a step changes."""
+        """Return a TLA+ record with those ``variables`` of a link's endpoint that differ from their values
+        ``before``.
+        """
         was = {**before["sender"], **before["receiver"]}
         now = {**variables["sender"], **variables["receiver"]}
         changed = {name: self._variable(name, now[name], was[name]) for name in was if now[name] != was[name]}
@@ -189,7 +202,10 @@ class _Pair:
     # -- Values ---------------------------------------------------------------------------------
 
     def _end(self, end: str | Address) -> str:
-        """A site (1, 2, or 0 for any other) and its incarnation. Incarnations that never started share one number."""
+        """Return an endpoint of a link as a TLA+ pair of its node and its incarnation.
+
+        The pair's two nodes are 1 and 2, and any other node is 0. All incarnations that never started share one number.
+        """
         address = end if isinstance(end, Address) else Address.parse(end)
         site = self.sites.index(address.site) + 1 if address.site in self.sites else 0
         return f"<<{site}, {min(address.incarnation, self.incarnations)}>>"
@@ -207,7 +223,7 @@ class _Pair:
 
 
 def _datagram(line: Line) -> str:
-    """The datagram that a step sends, in the form that the receiver records."""
+    """Reconstructs the datagram that the step in `line` sends, as JSON in the form in which its receiver records it."""
     sender, receiver = line["variables"]["sender"], line["variables"]["receiver"]
     number = {"Link!Transmit": sender["sent"], "Link!Retransmit": line["arguments"].get("n")}.get(line["action"], 0)
     place = number - sender["acknowledged"] - 1

@@ -1,7 +1,7 @@
 """The numbers that stand for the names of a trace in TLC.
 
 TLC cannot compare a string with a number, and the specification has 0 for "no process" and "no group". So names have to
-be numbers. They are so large that they can be told from counts, in the text of a step as in what TLC prints.
+be numbers. These numbers are so large that they cannot be confused with counts, in a step or in TLC's output.
 
 Spec: RecordedTraces.
 """
@@ -16,22 +16,25 @@ from typing import Final
 from vsync.errors import InputError
 
 NUMBER: Final = re.compile(r"\d{6,}")
-"""Finds the numbers that may be names."""
+"""Matches the numbers that are large enough to stand for a site, a process or a group."""
 PER_SITE: Final = 1_000_000
-"""Process 4 of the third site is 3,000,004."""
+"""The range of numbers that is reserved for the processes of each site. Process 4 of the third site is 3,000,004."""
 
 
 class Kind(enum.Enum):
-    """A kind of name. Its value is a number of that kind which stands for no name of a trace."""
+    """What a number in TLC stands for: a process, a site or a group.
+
+    The value of each kind is a spare number of that kind, which stands for no name in any trace.
+    """
 
     PROCESS = 899_999
     SITE = 900_000
-    """Or whatever else takes the steps of a module: a node, or a member of a group. They follow this number."""
+    """A site, or whatever else takes the steps of a module, such as a node. Their numbers follow this number."""
     GROUP = 2_000_000_000
 
 
 class Names:
-    """Numbers things in the order of their first appearance, from the number `after` on."""
+    """Assigns numbers to names in the order of their first appearance, beginning with `after + 1`."""
 
     def __init__(self, after: int = 0) -> None:
         self.numbers: dict[str, int] = {}
@@ -48,14 +51,16 @@ class Names:
 
 
 class SiteNames(Names):
-    """Numbers the names of `Kind.SITE`, and the `processes` of sites."""
+    """Assigns the numbers that stand for sites in TLC, and the numbers of the `processes` of those sites."""
 
     def __init__(self) -> None:
         super().__init__(Kind.SITE.value)
         self.processes: dict[str, int] = {}
 
     def process(self, name: str) -> int:
-        """Returns the number of a process, from which that of its site follows."""
+        """Returns the number that stands for the process `name` in TLC. The number of its site can be computed from
+        it.
+        """
         site, _, own = name.rpartition(".")
         number = (self(site) - Kind.SITE.value) * PER_SITE + int(own)
         if not 0 <= int(own) < PER_SITE or number >= Kind.GROUP.value:
@@ -77,11 +82,14 @@ def of_kind(numbers: Iterable[int], kind: Kind) -> list[int]:
 
 
 def site_of(process: int) -> int:
-    """Returns the site of a process."""
+    """Returns the number that stands for the site of the process with the number `process`."""
     return Kind.SITE.value + process // PER_SITE
 
 
 def with_names(text: str, numbers: Mapping[str, int]) -> str:
-    """Returns a text of TLC with the names of the trace in place of their `numbers`."""
+    """Returns TLC's output `text` with the trace's names in place of the numbers that stand for them.
+
+    `numbers` maps each name to its number.
+    """
     names = {str(kind.value): "others" for kind in Kind} | {str(number): name for name, number in numbers.items()}
     return NUMBER.sub(lambda found: names.get(found[0], found[0]), text)

@@ -1,4 +1,4 @@
-"""Keeps the lines of a long trace, and their TLA+ text, compressed.
+"""Stores the lines of a long trace, and their TLA+ text, in compressed form.
 
 A recorded step takes about 8 kB as Python objects, and the writers pass over all steps several times. Consecutive
 steps differ little, so they are compressed in blocks, and only the blocks in use are unpacked.
@@ -18,13 +18,13 @@ T = TypeVar("T")
 
 BLOCK_ITEMS: Final = 64
 OPEN_BLOCKS_MAX: Final = 64
-"""A merged run reads from one block of each node's log."""
+"""How many blocks stay unpacked at once. A merged run reads from one block of each node's log at a time."""
 _SELECTORS: Final = frozenset(("action", "event", "move", "label", "site", "process", "node", "group"))
 """The fields by which the writers select their lines."""
 
 
 class Packed(Sequence[T]):
-    """A list of JSON values or tuples, to which one can only append. Each access returns a new copy."""
+    """An append-only list of JSON values or tuples, which is stored compressed. Each access returns a new copy."""
 
     def __init__(self, items: Iterable[T] = ()) -> None:
         self._blocks: list[bytes] = []
@@ -82,7 +82,7 @@ class PackedLines:
         self._latest: tuple[int, dict[str, Any]] = (-1, {})
 
     def add(self, fields: Mapping[str, Any]) -> Mapping[str, Any]:
-        """Returns a mapping that equals `fields`."""
+        """Stores the line `fields` in compressed form, and returns a read-only mapping with the same content."""
         self._raise_if_stopped()
         outline = {key: value if key in _SELECTORS and type(value) is str else None for key, value in fields.items()}
         self._lines.append(dict(fields))
@@ -96,7 +96,10 @@ class PackedLines:
         return self._latest[1]
 
     def release(self) -> None:
-        """Frees what has been unpacked. The lines can still be read."""
+        """Frees the memory of the lines that have been unpacked.
+
+        The lines can still be read, and are then unpacked again.
+        """
         self._lines.release()
 
     def _raise_if_stopped(self) -> None:
@@ -105,7 +108,11 @@ class PackedLines:
 
 
 class _PackedLine(Mapping[str, Any]):
-    """A line. Its `outline`, which similar lines share, has all keys, and the values of the selectors."""
+    """A read-only line of a trace, whose values are unpacked on demand.
+
+    `outline` has all the line's keys, and the values of the `_SELECTORS`, so that writers can filter lines without
+    unpacking them. Similar lines share one outline.
+    """
 
     __slots__ = ("_index", "_lines", "_outline")
 

@@ -29,7 +29,7 @@ from vsync.types import Address
 
 
 def _site_steps(trace: Sequence[Line]) -> Steps:
-    """The steps of SiteViews, with the sites of the first view."""
+    """Translates the steps of SiteViews in `trace` into TLA+, together with the sites of the first view."""
     names = SiteNames()
     initial = initial_sites(trace)
     found = actions(trace, ("SiteViews",), "site")
@@ -46,7 +46,11 @@ def _site_steps(trace: Sequence[Line]) -> Steps:
 
 
 def prologue(trace: Sequence[Line], names: SiteNames) -> str:
-    """The fields with the first view, the witnesses, the evicted sites, and the node and incarnation of each site."""
+    """Returns the TLA+ record fields that describe the sites of a whole trace, and that precede its steps.
+
+    They give the first view, the sites for which witnesses answer, the evicted sites, and the node and incarnation of
+    each site.
+    """
     listed = next((line.get("nodes") for line in trace if line.get("move") == "found"), None)
     first = {"id": 1, "sites": initial_sites(trace) or (), "group": 0, "members": (), "nodes": listed}
     try:
@@ -62,12 +66,14 @@ def prologue(trace: Sequence[Line], names: SiteNames) -> str:
 
 
 def marked(trace: Sequence[Line], label: str) -> list[str]:
-    """The sites that the marks with this label name."""
+    """Returns the sites that are listed in the trace's annotations (`mark` events) with this `label`, in sorted
+    order.
+    """
     return sorted({site for line in trace if line.get("label") == label for site in line.get("sites", ())})
 
 
 def site_step(line: Line, names: SiteNames) -> str:
-    """A step as a TLA+ record, with the variables that it leaves."""
+    """Returns a step of SiteViews as a TLA+ record, with its arguments and the site's variables after the step."""
     arguments, variables = line["arguments"], line["variables"]
     other = arguments.get("q")
     fields = {
@@ -99,7 +105,10 @@ def site_step(line: Line, names: SiteNames) -> str:
 
 
 def _change(change: Sequence[Any], names: SiteNames) -> str:
-    """A change. A request for a list also names the site that asks, since two may ask for the same."""
+    """Returns a requested change of the view, such as a join or a failure, as a TLA+ record.
+
+    A request for a new list of nodes also names the requesting site, since two sites may ask for the same list.
+    """
     if change[:1] == ["relist"]:
         _, site, nodes = change
         return record({"change": '"relist"', "who": _node_list(nodes), "by": names(site)})
@@ -109,7 +118,7 @@ def _change(change: Sequence[Any], names: SiteNames) -> str:
 
 
 def _site_view(view: Mapping[str, Any] | None, names: SiteNames) -> str:
-    """A view, or NoSiteView."""
+    """Returns a view of the sites as a TLA+ record. None becomes the specification's value NoSiteView."""
     if view is None:
         return "[id |-> 0, sites |-> <<>>, group |-> 0, members |-> <<>>]"
     members = ", ".join(str(names.process(member)) for member in view["members"])
@@ -128,7 +137,7 @@ def _node_list(listed: Mapping[str, Any]) -> str:
 
 
 def _proposal(proposal: Mapping[str, Any] | None, names: SiteNames) -> str:
-    """A proposal, or NoProposal."""
+    """Returns the proposal of a new view as a TLA+ record. None becomes the specification's value NoProposal."""
     ballot = 0 if proposal is None else int(proposal["ballot"])
     view = None if proposal is None else proposal["view"]
     free = proposal is not None and proposal["free"]

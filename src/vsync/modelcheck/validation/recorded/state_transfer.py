@@ -39,7 +39,7 @@ _ACTIONS: Final = (
 
 
 def _transfer_steps(trace: Sequence[Line]) -> list[Steps]:
-    """The steps of each group, in the order in which the groups first appear."""
+    """Translates the steps of StateTransfer in `trace` into TLA+, and returns a separate part for each group."""
     groups: dict[str, list[tuple[int, Line]]] = {}
     for number, line in actions(trace, ("StateTransfer",), "process"):
         if not isinstance(line.get("group"), str):
@@ -59,30 +59,34 @@ def _is_of_earlier_protocol(line: Line) -> bool:
 
 
 class _Group:
-    """The steps of one group.
+    """Translates the state transfer steps of one group into TLA+.
 
-    ``views`` has the members of each view, and ``since`` the views in which they joined. ``heard`` counts the updates
-    that each member was told of in each of its views.
+    Each membership of a process gets its own number in TLC, so a process that joins again has a new number. ``views``
+    has the members of each view, and ``since`` the views in which they joined. ``heard`` counts the updates that each
+    member has delivered in each of its views.
     """
 
     def __init__(self, lines: list[tuple[int, Line]]) -> None:
         self.lines = lines
         self.names = SiteNames()
         self.views: dict[int, list[str]] = {}
-        self.order: list[int] = []  # their numbers
+        self.order: list[int] = []  # the numbers of the views, ascending
         self.since: dict[int, dict[str, int]] = {}  # for each view, when its members joined
         self.heard: dict[str, dict[int, int]] = {}
         self.now: dict[str, str] = {}  # for each member, its number
         self.left: dict[str, list[str]] = {}  # for each process, its numbers as a former member that owes a state
         self.joined: dict[str, int] = {}  # for each number, the view in which it joined
         self.stopped: set[str] = set()  # the processes that have crashed
-        self.down: list[str] = []  # the sites that have
+        self.down: list[str] = []  # the sites that have crashed
         self.before: dict[str, Mapping[str, Any]] = {}  # the last variables of each number
         self.bulk: set[tuple[str, int]] = set()  # the joiners that have used a bulk channel
         self.totals: dict[tuple[str, int], int] = {}
 
     def steps(self) -> Steps:
-        """All steps. How many updates each view has is known only after the last."""
+        """Return all state transfer steps of the group in TLA+.
+
+        This takes two passes, because the number of updates in each view is known only after the last step.
+        """
         self._number_views()
         steps: Packed[tuple[int, dict[str, Any]]] = Packed()
         for number, line in self.lines:
@@ -121,12 +125,16 @@ class _Group:
             self.since[k] = since
 
     def _view(self, k: int) -> str:
-        """View k, as an event."""
+        """Return the TLA+ record for the event in which a member gets view ``k``."""
         members = ", ".join(self._who(q, k) for q in self.views[k])
         return f"[view |-> [id |-> {k}, members |-> <<{members}>>], update |-> 0]"
 
     def _next_views(self, who: str) -> dict[str, Any]:
-        """The view that follows the one `after` which a member is. For a joiner: its first, and the one before."""
+        """Return the TLA+ fields that say which view the member ``who`` should get next.
+
+        The field ``after`` is the number of the member's current view, and ``views`` has the view that follows. For a
+        joiner, ``after`` is 0, and ``views`` has the joiner's first view and the view before that.
+        """
         if who in self.heard:
             after = next(reversed(self.heard[who]))
             place = bisect_right(self.order, after)
@@ -137,7 +145,7 @@ class _Group:
         return {"views": f"<<{', '.join(map(self._view, views))}>>", "after": after}
 
     def _updates(self) -> dict[int, int]:
-        """How many updates a member has to hear in each view, if it continues into the next."""
+        """Return, for each view, how many updates a member must deliver in that view if it survives into the next."""
         updates: dict[int, int] = {}
         for views in self.heard.values():
             for k in sorted(views)[:-1]:
@@ -147,15 +155,15 @@ class _Group:
     # -- Steps ----------------------------------------------------------------------------------
 
     def _who(self, process: str, view: int) -> str:
-        """The number of a member of a view."""
+        """Return the number that stands in TLC for ``process`` as a member of the view with the id ``view``."""
         return str(self.names(f"{process} since {self.since[view][process]}"))
 
     def _joiner(self, process: str, k: int) -> str:
-        """The number of a process that joined in view k."""
+        """Return the number that stands in TLC for the membership that ``process`` began in view ``k``."""
         return str(self.names(f"{process} since {k}"))
 
     def _step(self, line: Line) -> list[dict[str, Any]]:
-        """The steps of one line, usually one, as the fields of records."""
+        """Translate one recorded line into TLA+ steps, usually a single one. Each step is a dict of record fields."""
         p = str(line["process"])
         if "event" in line:
             return self._crash(p)
@@ -195,7 +203,11 @@ class _Group:
         return [fields | shown]
 
     def _crash(self, p: str) -> list[dict[str, Any]]:
-        """Note the crash of a process, which is no step; or return that of all members at a site."""
+        """Handle the crash of ``p``, which is a process or a site, and return the resulting TLA+ steps.
+
+        The crash of a site gives one step for each member there. The crash of a single process is only noted, because
+        its site continues to act for it.
+        """
         if p.count(".") != 1:
             self.stopped.add(p)
             return []
@@ -205,7 +217,11 @@ class _Group:
         return [{"action": '"crash"', "p": who, "totals": "<<>>", "shown": "FALSE"} for who in here]
 
     def _acting(self, p: str, action: str, arguments: Mapping[str, Any]) -> str:
-        """The number of the process that takes a step: as a member, or as one that has left and still owes a state."""
+        """Return the number of the membership in which the process ``p`` takes a step.
+
+        That is normally its current membership. But a process that has left may still owe its state to a joiner, and
+        takes the steps of that transfer under its former number.
+        """
         for who in self.left.get(p, ()):
             before = self.before[who]
             match action:
@@ -233,7 +249,10 @@ class _Group:
         before: Mapping[str, Any],
         variables: Mapping[str, Any],
     ) -> list[dict[str, Any]]:
-        """One step for each sent block; only the last one has variables."""
+        """Translate a recorded SendBlock into one TLA+ step for each block of the state that it has sent.
+
+        Over a bulk channel, one recorded step can send many blocks. Only the last TLA+ step has the recorded variables.
+        """
         joiner = str(arguments["j"])
         if int(arguments["window"]) > 0:
             return [fields | shown]
@@ -245,7 +264,7 @@ class _Group:
     def _arguments(
         self, action: str, who: str, arguments: Mapping[str, Any], before: Mapping[str, Any]
     ) -> dict[str, Any]:
-        """The arguments of a step, under their names in the Trace module."""
+        """Translate the recorded arguments of a step into the TLA+ fields that the Trace module expects."""
         match action:
             case "HearView" | "HearEnd":
                 k = int(arguments["view"]["id"])
@@ -276,11 +295,18 @@ class _Group:
                 return {}
 
     def _member(self, process: str, k: int) -> str:
-        """The number of a member of view k. An unknown process counts as joining in view k."""
+        """Return the number that stands in TLC for ``process`` as a member of view ``k``.
+
+        A process that is not in that view counts as joining in it.
+        """
         return self._joiner(process, self.since[k].get(process, k))
 
     def _known(self, q: str, before: Mapping[str, Any]) -> str:
-        """The number of a joiner as the receiving process knows it. Raises ValueError for any other process."""
+        """Return the number that stands in TLC for the joiner ``q``, according to the donor's variables ``before`` a
+        step.
+
+        Raises ValueError if the donor knows no such joiner.
+        """
         if q in before["asked"]:
             return self._joiner(q, before["asked"][q][0])
         for k, joiner in before["pending"]:
@@ -289,7 +315,7 @@ class _Group:
         raise ValueError(f"{q}, who is no joiner here")
 
     def _variables(self, who: str, variables: Mapping[str, Any]) -> dict[str, Any]:
-        """The variables of a member after a step."""
+        """Return the TLA+ fields for the recorded variables of the member ``who`` after a step."""
         snapshots = {int(k): count for k, count in variables["snapshots"].items()}
         origin = int(variables["origin"])
         cuts = {k: int(count) for k, count in snapshots.items() if count is not None}

@@ -1,8 +1,10 @@
-"""Writes the steps of whole sites for TraceSystem: those of SiteViews, the multicast protocols and Groups together.
+"""Translates the steps of whole sites into TLA+ for TraceSystem: SiteViews, the multicast protocols and Groups
+together.
 
-In the specification, a site carries out the effects of a step before any other site takes one. In the merged logs of
-real nodes, the lines of other sites may come between. Such an effect depends on no other site, so its line is moved up
-to the step that caused it.
+A step in one layer of a site can trigger a step in another layer, as when Groups delivers a message that the multicast
+protocols have passed up. In the specification, such a triggered step happens before any other site takes a step. In the
+merged logs of real nodes, the lines of other sites may come in between. A triggered step depends on no other site, so
+its line is moved up to follow its cause.
 
 Spec: TraceSystem.
 """
@@ -37,7 +39,7 @@ _LAYERS: Final = {
     "Groups": "groups",
     "Boundary": "boundary",
 }
-#: The steps of Groups that take what the multicast protocols have handed up.
+#: The steps of Groups that handle what the multicast protocols have passed up.
 _UPCALLS: Final = frozenset(
     f"Groups!{name}"
     for name in ("Deliver", "Kill", "ReceiveRequest", "ReceiveWelcome", "Inform", "ApplyChanges", "ApplySites")
@@ -52,7 +54,7 @@ _STARTS: Final = ("Flush!Forward", "Gbcast!InstallNext", "Groups!ApplySites")
 _STOPS: Final = ("SiteViews!Crash", "SiteViews!Cease")
 #: After so many steps, TLC drops the finished messages from the histories.
 SHORTEN_EVERY: Final = 50
-#: The operators that read whole histories, with those that read the shortened ones.
+#: The operators that read whole histories, each with its replacement that reads the shortened histories.
 OF_SHORT_HISTORIES: Final = {name: f"{name}Here" for name in ("NextNumber", "ContentOf", "Delivered", "EpochOf")}
 #: The operators that are replaced only for the traces that need it: see `_Run.replacements`.
 IF_NEEDED: Final = {
@@ -70,12 +72,18 @@ T = TypeVar("T")
 
 
 def is_of_whole_sites(trace: Sequence[Line]) -> bool:
-    """Whether the trace has the steps of process groups, and of the multicast protocols below them."""
+    """Returns whether `trace` has steps both of process groups and of the multicast protocols below them.
+
+    TraceSystem checks all layers of such a trace together.
+    """
     return bool(actions(trace, ("Groups",), "site") and actions(trace, gbcast.MODULES, "site"))
 
 
 def _system_steps(trace: Sequence[Line]) -> Steps | list[Steps]:
-    """The steps of all layers, with the sites of the first view and the names of the groups."""
+    """Translates the steps of all layers of the sites in `trace` into TLA+ for TraceSystem.
+
+    Returns an empty list if the trace does not have all those layers.
+    """
     if not is_of_whole_sites(trace):
         return []
     initial = initial_sites(trace)
@@ -109,7 +117,10 @@ def _system_steps(trace: Sequence[Line]) -> Steps | list[Steps]:
 
 
 def _few(trace: Sequence[Line]) -> int:
-    """The most sites of a view that is not large, if a simulated run has lowered that; else 0."""
+    """Returns the number of sites above which a view counts as large, if a simulated run has overridden that threshold.
+
+    Returns 0 if the run uses the default.
+    """
     match next((line for line in trace if "move" in line), None):
         case {"thresholds": {"ACKNOWLEDGE_SITES": int(few)}}:
             return few
@@ -125,7 +136,10 @@ def _is_of_a_layer(line: Line) -> bool:
 
 
 def _each(read: Callable[[Line], T], lines: list[Numbered]) -> Iterator[tuple[int, T]]:
-    """Yields what ``read`` makes of each line. Raises InputError with the number of one that it cannot read."""
+    """Yields the number of each line with the result of ``read`` for that line.
+
+    If ``read`` fails on a malformed line, this raises an InputError that names the line.
+    """
     for number, line in lines:
         try:
             yield number, read(line)
@@ -134,7 +148,10 @@ def _each(read: Callable[[Line], T], lines: list[Numbered]) -> Iterator[tuple[in
 
 
 def _with_shortening(steps: Iterable[tuple[int, str]]) -> Iterator[tuple[int, str]]:
-    """Yields the steps, and now and then one that shortens the histories. Spec: TraceSystemHistory."""
+    """Yields `steps`, and regularly inserts a step in which TLC drops the finished messages from its histories.
+
+    Spec: TraceSystemHistory.
+    """
     shorten = record({"layer": '"history"', "s": 0, "starts": truth(False), "step": record({"action": '""'})})
     for count, (number, step) in enumerate(steps, start=1):
         yield number, step
@@ -143,7 +160,10 @@ def _with_shortening(steps: Iterable[tuple[int, str]]) -> Iterator[tuple[int, st
 
 
 def _with_effects_in_place(lines: list[Numbered]) -> list[Numbered]:
-    """Returns the lines with each one that carries out an effect right behind the step of its site that caused it."""
+    """Reorders `lines`, so that a step which another layer of its site has triggered directly follows its cause.
+
+    The specification allows no step of another site in between.
+    """
     chains: list[list[Numbered]] = []
     last: dict[str, list[Numbered]] = {}
     stops = {line["site"]: [(number, line)] for number, line in reversed(lines) if line["action"] in _STOPS}
@@ -168,25 +188,28 @@ def _with_effects_in_place(lines: list[Numbered]) -> list[Numbered]:
 
 
 class _Run:
-    """Writes the lines of one trace. ``survey`` has to see all of them before ``write`` gets the first."""
+    """Translates the lines of one trace into steps of TraceSystem, in two passes.
+
+    Call ``survey`` for every line first. Then call ``write`` for every line.
+    """
 
     def __init__(self, trace: Sequence[Line], initial: Sequence[str]) -> None:
         self.names = groups.GroupNames()
-        self.sites: set[str] = set()  # all that take a step
-        self.with_contents: set[str] = set()  # those that record what their processes receive
+        self.sites: set[str] = set()  # all sites that take a step
+        self.with_contents: set[str] = set()  # the sites that record what their processes receive
         self.configurations = Configurations()
         self.few = _few(trace)
         self.by_older_rule: set[str] = set()  # the actions that some site takes as in a wire version below 8
-        self.by_present_rule: set[str] = set()  # and those that some site takes as the specification has them
+        self.by_present_rule: set[str] = set()  # the actions that some site takes as currently specified
         self.gbcasts: Counter[tuple[int, int]] = Counter()  # by view and epoch
         self.witnesses = site_views.marked(trace, WITNESSES)
         self.starts = {(site, action) for site in initial for action in _STARTS}
         self.before: dict[tuple[str, str], Mapping[str, Any]] = {}  # the last variables, by site and layer
         self.ended: dict[str, tuple[int, int]] = {}  # the view and the epoch that each site has ended last
-        self.changes: dict[tuple[int, int], Any] = {}  # the changes that were applied at the end of each
+        self.changes: dict[tuple[int, int], Any] = {}  # the group changes applied at the end of each epoch
 
     def survey(self, line: Line) -> None:
-        """Notes what the earlier lines need to know of this one."""
+        """Collects facts from `line` in a first pass, because `write` may need them to translate earlier lines."""
         self.sites.add(line["site"])
         if records_contents(line):
             self.with_contents.add(line["site"])
@@ -203,7 +226,10 @@ class _Run:
             self.gbcasts[int(line["variables"]["current"]), int(line["variables"]["epoch"])] += 1
 
     def replacements(self) -> dict[str, str]:
-        """Returns those of `IF_NEEDED` that this trace needs. TLC reads the others from the specification."""
+        """Returns the optional replacements of definitions, from `IF_NEEDED`, that this trace needs.
+
+        For the other entries, TLC uses the specification's own definitions.
+        """
         is_needed = {
             "ToldDeparted": "Groups!TellDirectory" in self.by_older_rule,
             "Informs": "Groups!TellDirectory" in self.by_older_rule & self.by_present_rule,  # an upgrade has ended
@@ -214,7 +240,11 @@ class _Run:
         return {name: by for name, by in IF_NEEDED.items() if is_needed[name]}
 
     def write(self, line: Line) -> list[str]:
-        """Returns the steps of a line: one, after one more if it takes the packet of a witness."""
+        """Translates one line into TLA+ steps, and returns their texts.
+
+        Usually that is one step. An extra step precedes it if the line receives a packet from a witness, or if TLC
+        first has to learn of a joiner's earlier incarnations.
+        """
         site, action, sites = line["site"], line["action"], self.names.sites
         layer = _LAYERS[action.partition("!")[0]]
         starts = (site, action) in self.starts
@@ -223,7 +253,7 @@ class _Run:
         if layer == "views" and (q := line["arguments"].get("q")) in self.witnesses:
             steps.insert(0, ("witness", False, record({"action": '""', "q": sites(q)})))
         if action == "SiteViews!Ask" and (unnamed := self._unnamed_before(*line["arguments"]["c"][:2])):
-            # These have not crashed, which TLC can see only if a line has brought them into its scope.
+            # These sites have not crashed. TLC can see that only if some step has brought them into its scope.
             steps.insert(0, ("history", False, record({"action": '""', "sites": sites.set(unnamed)})))
         self.before[site, layer] = line.get("variables", {})
         return [
@@ -232,7 +262,10 @@ class _Run:
         ]
 
     def _unnamed_before(self, change: str, who: str) -> list[str]:
-        """The earlier incarnations of a joining site that no line has named so far."""
+        """Returns the earlier incarnations of the joining site `who` that no step has mentioned so far.
+
+        The result is empty unless `change` is "join".
+        """
         unnamed = sorted(self.sites - self.names.sites.numbers.keys()) if change == "join" else []
         return [site for site in unnamed if earlier(Address.parse(site), Address.parse(who))]
 

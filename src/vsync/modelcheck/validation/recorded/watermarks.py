@@ -30,7 +30,10 @@ class _View(NamedTuple):
 
 
 class _Step(NamedTuple):
-    """A step, with its argument ``v`` and its resulting ``value`` for each watermark."""
+    """One recorded step of Watermarks.
+
+    ``v`` has its argument and ``value`` its result, each by the watermark's name.
+    """
 
     number: int
     fields: dict[str, Any]
@@ -56,14 +59,18 @@ def _view_of(line: Line) -> _View:
 
 
 def _notation(name: str, values: Sequence[int]) -> str:
-    """Says which watermark some steps concern, and for which of its values TLC has other numbers."""
+    """Returns a note for the report of a rejection, which names the watermark and explains TLC's numbers for its
+    values.
+
+    TLC gets the rank of each value among the sorted `values`, and not the value itself.
+    """
     renumbered = [f"{rank} for {value}" for rank, value in enumerate(values) if rank != value]
     shown = f" TLC has the ranks of its values, such as {', '.join(renumbered[-3:])}." if renumbered else ""
     return f"The watermark is {name!r}.{shown}"
 
 
 class _Run:
-    """The steps of all nodes."""
+    """The steps of Watermarks that all nodes of one trace have taken."""
 
     def __init__(self, lines: Sequence[tuple[int, Line]]) -> None:
         self._names = SiteNames()
@@ -84,7 +91,10 @@ class _Run:
                 self.steps.append(_Step(number, fields, v, value))
 
     def of_watermark(self, name: str) -> Steps:
-        """The steps as they concern one watermark. TLC's integers are too small for its values."""
+        """Returns the steps in TLA+, reduced to the one watermark ``name``.
+
+        The watermark's values are too large for TLC's integers, so each value is replaced by its rank.
+        """
         own = [step for step in self.steps if name in step.v or "trusted" not in step.fields]
         values = sorted({0, *(each.get(name, 0) for step in own for each in (step.v, step.value))})
         rank = {value: place for place, value in enumerate(values)}

@@ -1,6 +1,6 @@
-"""Writes values of traces as TLA+ text; defines the interface of the writers of recorded steps.
+"""Defines the interface of the writers, which translate recorded steps into TLA+, and has helpers for TLA+ values.
 
-A writer selects the lines of a trace that its Trace module checks, and writes each as a TLA+ record.
+A writer selects the lines of a trace that its Trace module checks, and writes each line as a TLA+ record.
 
 Spec: RecordedTraces.
 """
@@ -24,16 +24,20 @@ CHANNELS: Final = {"Process": "RecordedProcesses", "Founders": "NoFounders", "Gu
 
 
 class MissingLog(InputError):
-    """The steps cannot be checked, because they depend on those in a log that is not there."""
+    """Raised when recorded steps cannot be checked, because they depend on steps in a node's log that is missing."""
 
 
 @frozen(kw_only=True)
 class Steps:
-    """The steps as TLA+ text, each with its line, and the fields that precede them in the trace record."""
+    """Recorded steps in TLA+ form, which one Trace module checks together.
+
+    `steps` has the line number and the TLA+ record of each step. The Trace module gets one record for the whole trace,
+    and `prologue` is the text of that record's other fields, such as the views.
+    """
 
     prologue: str
     processes: int = 0
-    """How many there are, if they are numbered from 1 and have no `names`."""
+    """The number of processes or nodes that take the steps, if they are numbered from 1 and have no `names`."""
     incarnations: int = 0
     steps: Sequence[tuple[int, str]] = field(factory=list)
     lacks: tuple[str, ...] = ()
@@ -41,31 +45,41 @@ class Steps:
     names: Mapping[str, int] = field(factory=dict)
     """The numbers that stand for sites, processes and groups."""
     initial: Collection[int] = ()
-    """Those of them that the initial state needs."""
+    """The numbers from `names` that the initial state needs."""
     replaced: Mapping[str, str] = field(factory=dict)
     """The definitions that are replaced for this trace, besides those that its `Writer` replaces for all."""
     process: str = ""
-    """Whose steps they are, if each process is checked by itself."""
+    """The address of the process that takes these steps, if each process is checked separately."""
     subjects: Sequence[str] = ()
-    """In that case, what each step is about, such as "message 2.1.1:3". Only the report of a rejection uses them."""
+    """What each step of that `process` is about, such as "message 2.1.1:3", for the report of a rejection."""
     ends: Mapping[tuple[int, int], str] = field(factory=dict)
-    """For that report, the sites for which pairs of numbers stand, if the module has no `names`."""
+    """The site for which each pair of numbers stands, if there are no `names`.
+
+    Only the report of a rejection uses it.
+    """
     notation: str = ""
-    """And a sentence on the other numbers that differ from those of the trace."""
+    """A note for the report of a rejection, which explains any other numbers that differ from those in the trace."""
 
 
 @frozen(kw_only=True)
 class Writer:
-    """All that is needed to check recorded steps with one Trace module.
+    """Describes how to check recorded steps with one Trace module: how to translate them, and how to configure TLC.
 
-    ``steps`` returns the steps of a trace, or of each part that is checked separately. The other fields go into TLC's
-    configuration: ``constants`` are replaced by definitions, and ``values`` are constants with plain values.
-    ``replaced`` maps definitions of the specification to their replacements, and ``view`` names the TLC view, if any.
-    The Trace module explains them.
+    A long trace is replayed in pieces, and the last four attributes say how to connect those pieces.
 
-    The variable ``counter`` grows by ``counts_per_line`` with each line that is checked. ``shortened`` has the
-    histories that the actions only add to, each with the expression that the next piece of a trace gets in its place.
-    ``ended`` is the set of the names that the next piece can do without, if it does not mention them (`scope`).
+    Attributes:
+        module: The name of the Trace module, whose comments explain the replacements below.
+        steps: The function that translates a trace. It returns a list if several parts are checked separately.
+        replaced: The definitions of the specification that are replaced, each with its replacement.
+        constants: The constants that are set to definitions.
+        values: The constants that are set to plain values.
+        view: The VIEW of TLC's configuration, if any.
+        counter: The variable that counts the replayed steps.
+        counts_per_line: How much the counter grows with each step.
+        shortened: The history variables that actions only add to, each with the shorter expression that the next piece
+            gets in its place.
+        ended: The definition of the set of ended sites, processes and groups. The next piece can drop those that no
+            later step mentions (see the module `scope`).
     """
 
     module: str
@@ -81,7 +95,10 @@ class Writer:
 
 
 def actions(trace: Sequence[Line], modules: tuple[str, ...], whose: str) -> list[tuple[int, Line]]:
-    """The protocol events of these modules at a ``site`` or ``process``, each with its line number."""
+    """Returns the steps in `trace` whose actions belong to one of the TLA+ `modules`, each with its line number.
+
+    Only lines that have the field `whose` are returned. That field is "site", "process" or "node".
+    """
     return [
         (number, line)
         for number, line in enumerate(trace, start=2)
@@ -90,7 +107,7 @@ def actions(trace: Sequence[Line], modules: tuple[str, ...], whose: str) -> list
 
 
 def site_of_line(line: Line) -> str:
-    """The site that a line names, or that of its process; empty if it names neither."""
+    """Returns the address of the site to which `line` belongs, directly or through its process, or an empty string."""
     return ".".join(str(line.get("site") or line.get("process") or "").split(".")[:2])
 
 
@@ -117,14 +134,21 @@ def word(text: str) -> str:
 
 
 def quoted(text: str) -> str:
-    """A name or a digest as a string. Other characters could end the string, and TLC would evaluate the rest."""
+    """Returns a name or a digest as a TLA+ string.
+
+    Raises ValueError if `text` has unusual characters. Those could end the string early, and TLC would evaluate the
+    rest.
+    """
     if not re.fullmatch(r"[\w.:! ]*", text, re.ASCII):
         raise ValueError(text)
     return f'"{text}"'
 
 
 def recipients(line: Line, names: Names) -> dict[str, str]:
-    """The field that says how many packets a step has sent to each other member, if that is recorded."""
+    """Returns the TLA+ field `recipients`, which counts the packets that a step has sent to each other member.
+
+    The result is empty if `line` does not record its recipients.
+    """
     if "recipients" not in line:
         return {}
     sender = line.get("site") or line["process"]
@@ -132,7 +156,7 @@ def recipients(line: Line, names: Names) -> dict[str, str]:
 
 
 def by_name(recorded: Mapping[str, int], names: Names) -> str:
-    """Counts by name as a function, without those that are 0."""
+    """Returns the counts in `recorded` as a TLA+ function over the numbers of their names. Counts of 0 are left out."""
     return function_of({names(q): int(count) for q, count in recorded.items() if int(count)})
 
 
@@ -165,17 +189,20 @@ def variable(number: int, variables: Any, name: str) -> Any:
 
 
 def initial_sites(trace: Sequence[Line]) -> list[str] | None:
-    """The sites of the first view, whether they start together or one by one; None if the trace does not say."""
+    """Returns the sites of the first view, or None if the trace does not record them."""
     return next((line["sites"] for line in trace if line.get("move") in ("found", "start_founder")), None)
 
 
 def what_is_wrong(error: Exception) -> str:
-    """Returns what is wrong with a step whose conversion raised this error, and what to do."""
+    """Returns the end of an error message for a malformed step, whose translation into TLA+ has raised `error`."""
     what = f"it lacks {error}" if isinstance(error, KeyError) else f"a value has the wrong form ({error})"
     return f"{what}: correct it, or check without --spec"
 
 
 def voters_of(view: Mapping[str, Any]) -> list[str]:
-    """The sites of a recorded view that vote."""
+    """Returns the sites of a recorded `view` whose nodes are voters.
+
+    If the view has no list of nodes, all sites vote.
+    """
     listed = view.get("nodes")
     return [site for site in view["sites"] if not listed or int(site.partition(".")[0]) in listed["voters"]]
