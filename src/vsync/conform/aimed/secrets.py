@@ -65,6 +65,11 @@ class Secrets(Watching):
             self._hide_a_message()
         for _ in range(self._pick((1, 1, 2) if self._is_about_views else (0, 0, 1))):
             self._hide_a_view()
+        self._finish()
+
+    def _finish(self) -> None:
+        """Let the group recover from the faults, and then request one more multicast."""
+        run = self._run
         run.make(Settle())
         if run.was_progress_due and not run.stuck:
             self._multicast(self._any_node())
@@ -109,10 +114,10 @@ class Secrets(Watching):
                 self._make_one_of(Lose(sender, other, self._ms(self._until_ms)), Drop(sender, other))
             self._multicast(sender)
 
-    def _hide_a_view(self) -> None:
+    def _hide_a_view(self, *, disturbs: bool = True) -> None:
         """Wait until some node installs a new view, and crash or cut off that node before the others hear of the view.
 
-        Meanwhile, faults may let a round of the view change reach only a bare majority.
+        With ``disturbs``, faults may meanwhile let a round of the view change reach only a bare majority.
         """
         rounds = set[tuple[str, frozenset[str]]]()
         latest = max((member.view.id for member in self._run.application.in_group() if member.view), default=0)
@@ -123,7 +128,7 @@ class Secrets(Watching):
         def is_point(step: Step, signature: Signature) -> bool:
             is_round = TO_SEVERAL in signature[1] and (step.node, signature[1]) not in rounds
             rounds.add((step.node, signature[1]))
-            return is_round or is_secret(step)
+            return (disturbs and is_round) or is_secret(step)
 
         obstacles = self._pick((0, 0, 1, 2))
         for _ in range(ROUNDS_MAX):

@@ -9,6 +9,8 @@ from support import effort
 from support.solutions import mistakes, write_solution
 from vsync.conform import Scenario, Settings, check_program, protocol
 from vsync.conform.aimed import families
+from vsync.conform.aimed.miscounts import Miscounts
+from vsync.conform.aimed.secrets import Secrets
 from vsync.conform.aimed.selection import aimed_runs, secret_runs
 from vsync.conform.batches import Batch, Tally
 from vsync.conform.cost import ReferenceNodes
@@ -83,12 +85,13 @@ def test_the_reference_passes_the_aimed_runs(level, stride):
 
 
 @pytest.mark.parametrize("level", ["views", "membership", "state"])
-def test_the_reference_keeps_its_secrets(level):
+@pytest.mark.parametrize("adversary", [Secrets, Miscounts])
+def test_the_reference_keeps_its_secrets(adversary, level):
     """Those runs keep to the options, too."""
     settings, nodes = Settings(level=level, nodes=4, failures=2), ReferenceNodes()
     first = play(nodes, settings, Scenario(4, (Multicast("n1"),)))
     batch = Batch(nodes, first, is_repeatable=True, on_run=lambda _: None, keeps_passed=True)
-    tally = batch.play_aimed(effort.seeds(10, 500))
+    tally = batch.play_aimed((adversary, seed) for seed in effort.seeds(10, 500))
     assert tally.failed is None
     assert {run.scenario.nodes for run in tally.passed} == {4}
     assert {"delay", "suspicion"} <= tally.extent.faults
@@ -110,14 +113,17 @@ def test_the_long_faults_of_a_secret_are_not_taken_for_a_flood(seed, monkeypatch
     monkeypatch.setattr(protocol, "RUN_STEPS_MAX", 3_000)
     nodes = ReferenceNodes(Node)
     first = play(nodes, Settings(level="membership"), Scenario(3, (Multicast("n1"),)))
-    tally = Batch(nodes, first, is_repeatable=True, on_run=lambda _: None).play_aimed([seed], shrinks=False)
+    batch = Batch(nodes, first, is_repeatable=True, on_run=lambda _: None)
+    tally = batch.play_aimed([(Secrets, seed)], shrinks=False)
     assert tally.failed is None
     assert tally.extent.fault_ms == 1_000
 
 
 def test_the_next_seed_repeats_no_secret():
     first, following = (secret_runs(FLUSH, (), RUNS, seed) for seed in (0, RUNS // 100))
-    assert first[-1].stop == following[0].start
+    for last_batch, next_batch in zip(first[-1], following[0], strict=True):
+        assert last_batch.adversary is next_batch.adversary
+        assert last_batch.seeds.stop == next_batch.seeds.start
 
 
 @pytest.mark.usefixtures("drawn_runs_pass")
@@ -156,3 +162,14 @@ def test_the_progress_counts_the_aimed_runs_apart_and_keeps_its_totals(tmp_path,
 def test_a_default_search_refutes_each_flush_that_breaks_a_guarantee(mistake, tmp_path, monkeypatch):
     monkeypatch.setattr("vsync.conform.batches.SHRINK_RUNS_MAX", 0)
     assert check_program(solution(tmp_path, "flush", mistake), FLUSH).failed
+
+
+def test_a_search_plays_each_batch_of_both_adversaries_once():
+    """A long search also plays batches of both between its later random runs."""
+    settings = Settings(level="state")
+    test = ProgramTest(["program"], settings, 700, None, is_shown=False, folder=lambda: None)
+    jobs = test._jobs([(seed, 100) for seed in range(7)], 0)
+    batches = [batch for both in secret_runs(settings, (), 700, 0) for batch in both]
+    assert [job for job in jobs if job in batches] == batches
+    assert {batch.adversary for batch in batches} == {Secrets, Miscounts}
+    assert jobs[-3] == (6, 100)
