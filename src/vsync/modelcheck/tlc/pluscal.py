@@ -19,7 +19,7 @@ _BEGINNING: Final = re.compile(r"--algorithm|--fair")
 
 
 def stale_translations(modules: Iterable[Module]) -> Iterator[str]:
-    """Yields a warning for each module whose algorithm is not the one that was translated."""
+    """Yields a warning for each module whose PlusCal algorithm has been edited since it was translated into TLA+."""
     for module in modules:
         if is_bundled() and _is_stale(module):
             yield (

@@ -84,7 +84,11 @@ class Operation(Protocol):
 
 @attrs.frozen(kw_only=True)
 class KeyTrace:
-    """The history of one key as a TLA+ record, and the operation to which each of its events belongs."""
+    """The operations on one key of a client history, translated for TLC.
+
+    `text` is the TLA+ record with the calls, replies and watch events. `operations` has the operation behind each of
+    those events, or None for an artificial event that sets up the initial value.
+    """
 
     key: Hashable
     text: str
@@ -207,7 +211,10 @@ def _check_size(key: Hashable, operations: Sequence[Operation]) -> None:
 
 
 def _check_values(key: Hashable, operations: Sequence[Operation], initial: Any) -> None:
-    """Raises InputError unless each operation can be applied to each value that the key may have."""
+    """Raises InputError if TLC could not compute with the values in the `operations` on one key.
+
+    For example, TLC adds only integers, and appends only values of the same type.
+    """
     actions = {each.action for each in operations}
     operands = [each.argument for each in operations if each.action in ("add", "append")]
     stored = [initial, *(each.argument for each in operations if each.action in ("put", "setdefault"))]

@@ -181,7 +181,7 @@ def parts_of(checked: FileCheck, lines: int | None = None) -> Parts:
 
 
 def _first_views(events: Iterable[ServiceEvent]) -> Iterator[ServiceEvent]:
-    """Yields the events until a group has more than `VIEWS_MAX` views."""
+    """Yields the beginning of `events`, and stops before any group would have more than `VIEWS_MAX` views."""
     views: defaultdict[str, set[int]] = defaultdict(set)
     for event in events:
         if isinstance(event, Installed):

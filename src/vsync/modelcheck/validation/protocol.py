@@ -260,7 +260,7 @@ class _WrittenTrace:
         self.rejection: Rejection | None = None
 
     def first_rejected(self) -> Recorded | None:
-        """The part with the earliest rejected line, if there is one."""
+        """Returns the part of the trace in which TLC has rejected the earliest line, or None if no line is rejected."""
         rejected = [part for part in self.counted if part.rejected]
         return min(rejected, key=lambda part: part.rejected or (), default=None)
 
@@ -272,7 +272,7 @@ class _WrittenTrace:
         return tuple(phrase for module, names in replaced.items() for phrase in unread_edits(module, names))
 
     def result(self) -> ProtocolResult:
-        """The verdict, once all parts are checked."""
+        """Returns the verdict on the whole trace. Call this after TLC has checked all its parts."""
         checked: Counter[str] = Counter()
         for part, marks in self.counted.items():
             checked[part.module] += sum(marks)

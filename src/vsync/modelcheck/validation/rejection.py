@@ -185,7 +185,10 @@ def _details(piece: Piece, action: str, obstacles: Sequence[Obstacle]) -> Iterat
 
 
 def described(obstacle: Obstacle) -> Iterator[str]:
-    """Yields the lines for a false condition, or for a variable that differs."""
+    """Yields the lines of a report that show the false condition `obstacle`, with its location and its values.
+
+    If a variable differs from its recorded value, the lines show both values.
+    """
     if not (obstacle.variable and obstacle.sides):
         yield from false_condition(obstacle)
         return

@@ -16,7 +16,10 @@ _REPORT: Final = re.compile(
 
 
 def warnings_of(result: TlcResult) -> tuple[str, ...]:
-    """Returns TLC's warnings, and one for each different value that the specification has printed."""
+    """Returns the warnings of a run of TLC, and a further warning for each value that the specification has printed.
+
+    The reports that the Trace modules print for the verdict do not count. Other values come from a user's PrintT.
+    """
     printed = dict.fromkeys(" ".join(value.split()) for value in result.printed if not _REPORT.match(value))
     return (*result.warnings, *(f"The specification prints {value}" for value in printed))
 

@@ -43,7 +43,10 @@ class RunNames:
 
     @classmethod
     def of_lines(cls, trace: Iterable[Line]) -> RunNames:
-        """Returns the names that follow from the lines of a simulated run, without its header."""
+        """Returns the readable names that can be derived from the lines of a trace alone.
+
+        `with_header` adds the names that need the trace's header.
+        """
         names, stands_for = Names(), {}
         messages = MessageNames(names)
         for line in trace:

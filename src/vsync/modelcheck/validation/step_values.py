@@ -36,8 +36,7 @@ _OF_PARTS: Final = re.compile(r"\b(?:partial|message|accepted|delivered|m)\b")
 class StepValues:
     """Translates the values that TLC prints during the replay of one trace back into the addresses of that trace.
 
-    TLC has numbers for sites and processes. A pair of numbers can stand for a message or for the endpoint of a link, so
-    the methods also take the `expression` that has the value.
+    TLC has numbers for sites and processes, and pairs of numbers for messages and for the endpoints of links.
     """
 
     steps: Steps

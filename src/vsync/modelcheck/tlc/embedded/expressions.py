@@ -327,7 +327,10 @@ class Expression:
 
 
 def load(root: str, folders: Sequence[str]) -> Any:
-    """Parses the module `root` with its configuration in the first folder, and returns TLC's evaluator for it."""
+    """Parses the module `root` and its configuration, and returns TLC's evaluator for that model.
+
+    Both files must be in the first of the `folders`. Other modules may be in any of them.
+    """
     JClass("tlc2.util.FP64").Init(0)
     JClass("util.ToolIO").setUserDir(folders[0])  # in place of the working directory, which it would search first
     resolver = JClass("util.SimpleFilenameToStream")(JClass("java.lang.String")[:](folders))

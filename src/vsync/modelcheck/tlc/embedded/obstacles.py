@@ -283,7 +283,7 @@ def _used(formula: Expression, depth: int) -> Iterator[Call]:
 
 
 def _terms(formula: Expression, depth: int) -> Iterator[Term]:
-    """Yields the values on which a condition depends."""
+    """Yields the subexpressions on which the condition `formula` depends, with their values, to `depth` levels."""
     if not depth or not is_a(formula.node, "OpApplNode", "LetInNode", "SubstInNode") or not _is_in_sources(formula):
         return
     value = _written(formula)

@@ -15,7 +15,11 @@ Asked = TypeVar("Asked")
 
 
 def answer_and_exit(kind: type[Asked], answer: Callable[[Asked], object]) -> NoReturn:
-    """Starts the JVM, reads the file `QUESTION` of the working directory, and writes the answer into `ANSWER`."""
+    """Serves as the main function of a child process that answers a single query with TLC's classes.
+
+    It starts the JVM, and reads a query of the type `kind` from the file `QUESTION` in the working directory. It then
+    writes the result of `answer` into the file `ANSWER`, and ends the process.
+    """
     start_jvm(*sys.argv[1:])
     question = msgspec.json.decode(Path(QUESTION).read_bytes(), type=kind)
     Path(ANSWER).write_bytes(msgspec.json.encode(answer(question)))

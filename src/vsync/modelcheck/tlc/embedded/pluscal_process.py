@@ -70,7 +70,7 @@ def _parsed(algorithm: Algorithm, fairness: str) -> Any:
 
 
 def _tokens(node: Any) -> Iterator[Any]:
-    """Yields the tokens of the expressions in a part of the tree."""
+    """Yields the tokens of all TLA+ expressions below `node`, a node of a PlusCal algorithm's syntax tree."""
     if isinstance(node, _class("TLAToken")):
         yield node
     elif isinstance(node, jpype.JClass("java.util.Vector")):

@@ -82,7 +82,10 @@ def class_path(jar: Path, scratch: Path, *, distributed: bool = False) -> str:
 
 
 def repairs_entry(*, distributed: bool = False) -> str:
-    """Returns the name of the repaired classes in the cache, which changes with the repairs and with their compiler."""
+    """Returns the name under which the cache stores the repaired classes.
+
+    The name changes whenever the repairs or the source of their compiler change.
+    """
     texts = (BUNDLED_JAR, *_repairs(distributed=distributed))
     return cache.entry_name("repairs", *map(str.encode, texts), _compiler_source())
 

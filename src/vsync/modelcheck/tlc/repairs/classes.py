@@ -99,14 +99,17 @@ class Classes:
         return name
 
     def add(self, short_name: str, parent: str) -> ClassFile:
-        """Adds a class without members."""
+        """Creates a new, empty Java class in the package `vsync`, with the superclass `parent`, and returns it."""
         name = f"vsync/{short_name}"
         self._short_names[short_name] = name
         self._read[name] = ClassFile.empty(name, parent)
         return self._read[name]
 
     def type_of(self, annotation: ast.expr) -> str:
-        """Returns the type that an annotation names. `list[Value]` is an array."""
+        """Returns the JVM type for a Python annotation in a repair, such as `I` for `int`.
+
+        `list[Value]` is an array.
+        """
         if isinstance(annotation, ast.Subscript):
             return "[" + self.type_of(annotation.slice)
         name = ast.unparse(annotation)

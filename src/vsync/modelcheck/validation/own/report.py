@@ -76,7 +76,10 @@ def no_steps(module: TraceModule) -> str:
 
 
 def no_start(module: TraceModule, reason: str) -> str:
-    """Returns the error for constants with which TLC cannot load the module, or compute its initial states."""
+    """Returns the error message for when TLC cannot load the trace module or compute its initial states.
+
+    `reason` is TLC's own message. The usual cause is a mistake in the constants.
+    """
     if unknown := re.search(r"substitutes constant \w+ with non-constant (\w+)", reason):
         return (
             f"TLC cannot compute {unknown[1]}, which the configuration of {module.name} needs: check that it uses no "
@@ -86,7 +89,7 @@ def no_start(module: TraceModule, reason: str) -> str:
 
 
 def too_slow(error: TooSlow) -> str:
-    """Returns the error for a step whose evaluation was stopped."""
+    """Returns the error message for a step whose evaluation has taken too long, with advice."""
     return f"{error}: record more arguments, or let Step and NEXT choose from smaller sets."
 
 

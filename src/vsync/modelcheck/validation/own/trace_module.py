@@ -121,7 +121,10 @@ def _has_step(path: Path) -> bool:
 
 
 def _read(path: Path, folder: Path) -> TraceModule:
-    """Reads a trace module, and finds those that it uses as `vsync models` does for this folder."""
+    """Reads the trace module at `path` with its configuration, and raises InputError if either is unusable.
+
+    The modules that it uses are looked up in `folder`, in the same way as `vsync models` does.
+    """
     sources = Sources.below(folder)
     modules, library = sources.modules(path, module_folders()), sources.search_path(module_folders())
     definitions = modules[path.stem].definitions

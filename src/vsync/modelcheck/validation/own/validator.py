@@ -175,7 +175,9 @@ class Validator:
 
 
 def _portions(steps: Iterable[tuple[int, bytes]]) -> Iterator[tuple[list[tuple[int, bytes]], int]]:
-    """Yields the steps in lists, each with its size in bytes."""
+    """Splits `steps` into portions of limited size for the evaluator, and yields each portion with its size in
+    bytes.
+    """
     portion, size = [], 0
     for step in steps:
         portion.append(step)

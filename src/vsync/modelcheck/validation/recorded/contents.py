@@ -72,7 +72,10 @@ class _Run:
                 self.handed.add(line["process"])
 
     def steps_of(self, line: Line) -> Iterator[tuple[str, str, dict[str, Any]]]:
-        """Yields the step that a line stands for, if any: its process, its action, and its arguments."""
+        """Yields the step of TraceContents that corresponds to `line`, if there is one.
+
+        A step consists of the process that takes it, the name of its action, and its arguments.
+        """
         p = line.get("process", "")
         match line.get("action"):
             case None if p in self._started:

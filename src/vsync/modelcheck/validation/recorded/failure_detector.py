@@ -76,7 +76,7 @@ class _Observer:
             self.now_ms = until_ms
 
     def take(self, number: int, line: Line) -> None:
-        """Add a recorded step."""
+        """Translate the failure detector's recorded step in ``line``, and add it. ``number`` is the line's number."""
         action = line["action"].partition("!")[2]
         if action not in _ACTIONS:
             raise ValueError(line["action"])
@@ -103,7 +103,7 @@ class _Observers:
         self.slow_until_ms: dict[str, int] = {}  # the end of the overload of each site
 
     def read(self, number: int, line: Line) -> None:
-        """Take the next line of the trace into account."""
+        """Process the next line of the trace, and add any steps that it implies for a site's failure detector."""
         action = str(line.get("action", ""))
         self.link_has_acted |= action.startswith("Link!")
         if "move" in line:

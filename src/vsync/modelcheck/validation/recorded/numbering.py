@@ -70,14 +70,14 @@ class SiteNames(Names):
 
 
 def kind_of(number: int) -> Kind:
-    """Returns the kind of name for which a number stands."""
+    """Returns whether `number` stands for a process, a site or a group in TLC."""
     if number >= Kind.GROUP.value:
         return Kind.GROUP
     return Kind.SITE if Kind.SITE.value <= number < PER_SITE else Kind.PROCESS
 
 
 def of_kind(numbers: Iterable[int], kind: Kind) -> list[int]:
-    """Returns the numbers of one kind, in order."""
+    """Returns the `numbers` that stand for names of this `kind`, such as sites, in ascending order."""
     return sorted(number for number in numbers if kind_of(number) is kind)
 
 
