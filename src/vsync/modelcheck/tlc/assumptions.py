@@ -51,7 +51,7 @@ def with_quoted_assumption(
     The new message quotes the formula and the values of its constants. An error about a missing Java system property
     also gets a clearer message. Any other result is returned unchanged.
     """
-    if result.verdict is TlcVerdict.EVALUATION_ERROR and (remedy := _on_property(result.message)):
+    if result.verdict is TlcVerdict.EVALUATION_ERROR and (remedy := _advice_on_java_property(result.message)):
         return attrs.evolve(result, message=remedy)
     place = _PLACE.search(result.message) if result.verdict is TlcVerdict.ASSUMPTION else None
     module = modules_used(root, library).get(place[5]) if place else None
@@ -62,12 +62,12 @@ def with_quoted_assumption(
     names = dict.fromkeys(re.findall(r"\w+", formula))
     given = [f"{name} {configuration.constants[name]}" for name in names if name in configuration.constants]
     values = f" with {', '.join(given)}" if given else ""
-    remedy = _on_property(formula) or "Choose constants that satisfy it."
+    remedy = _advice_on_java_property(formula) or "Choose constants that satisfy it."
     message = f"`{formula}`, in line {place[1]} of {module.path.name}, is false{values}. {remedy}"
     return attrs.evolve(result, message=message)
 
 
-def _on_property(text: str) -> str:
+def _advice_on_java_property(text: str) -> str:
     """Returns advice if a formula or an error message mentions a Java system property, and otherwise an empty
     string.
     """

@@ -120,9 +120,9 @@ def evaluated(
     forbidden = None
     only_steps = attrs.evolve(tlc, violated=None)
     if correct:
-        forbidden = _forbidden(tlc, answer, partial(ask, correct, only_steps, texts))
+        forbidden = _forbidden_steps(tlc, answer, partial(ask, correct, only_steps, texts))
     elif unedited:
-        forbidden = _forbidden(tlc, answer, partial(ask, config, only_steps, {**texts, **unedited}))
+        forbidden = _forbidden_steps(tlc, answer, partial(ask, config, only_steps, {**texts, **unedited}))
     return Evaluation(
         steps=tuple(found or named for named, found in zip(plain, taken, strict=False)),
         back=None if tlc.loops_to in (None, len(tlc.counterexample)) else taken[-1],
@@ -150,7 +150,7 @@ def _flaw(tlc: TlcResult, answer: Answer) -> str:
     return ""
 
 
-def _forbidden(tlc: TlcResult, with_bug: Answer, ask_without: Callable[[], Answer]) -> tuple[int, ...] | None:
+def _forbidden_steps(tlc: TlcResult, with_bug: Answer, ask_without: Callable[[], Answer]) -> tuple[int, ...] | None:
     """Returns the steps of a counterexample that only a planted bug or an edit allows.
 
     `with_bug` says which steps the model allows. `ask_without` evaluates the same steps without the bug or the edit.
@@ -188,7 +188,7 @@ def _ask(
     with scratch_directory("vsync-steps-") as scratch:
         for name, text in texts.items():
             (scratch / f"{name}.tla").write_text(text, encoding="utf-8")
-        for name, text in _files(module.stem, config, tlc):
+        for name, text in _files_for_evaluation(module.stem, config, tlc):
             (scratch / name).write_text(text, encoding="utf-8")
         if reaches:
             watch, _ = watching(module, reaches, library, configuration=Configuration.read(config))
@@ -202,7 +202,7 @@ def _ask(
         return ask_process("counterexample_process", question, Answer, module, scratch)
 
 
-def _files(root: str, config: Path, tlc: TlcResult) -> Iterator[tuple[str, str]]:
+def _files_for_evaluation(root: str, config: Path, tlc: TlcResult) -> Iterator[tuple[str, str]]:
     """Yields the name and the text of each file of a generated model that passes a counterexample back to TLC.
 
     The initial states of that model are the states of the counterexample.
@@ -267,7 +267,9 @@ class _Chooser:
             namesakes = (each for each in self._chain(call) if each.name == original.name)
             chain = sorted(namesakes, key=lambda each: not self.actions.stands_in_protocols(each.module))
             replaced_by = None if original == definition else definition.name
-            return Taken(label=original.name + _given(call.arguments), calls=tuple(chain), replaced_by=replaced_by)
+            return Taken(
+                label=original.name + _argument_list(call.arguments), calls=tuple(chain), replaced_by=replaced_by
+            )
         return None
 
     def _among(self, calls: Sequence[Call], named: Sequence[Definition]) -> list[Call]:
@@ -299,7 +301,7 @@ class _Chooser:
         return self.modules[call.module].definitions[call.name]
 
 
-def _given(arguments: Sequence[str]) -> str:
+def _argument_list(arguments: Sequence[str]) -> str:
     """Formats the arguments of an action, as in `(p1, 2)`. Arguments beyond `ARGUMENTS_MAX` characters become `...`."""
     words: list[str] = []
     for argument in map(describe_text, arguments):

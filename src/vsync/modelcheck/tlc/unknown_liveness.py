@@ -48,13 +48,13 @@ def without_unknown_liveness(result: TlcResult, configuration: Configuration, re
         return result
     properties = configuration.listed.properties
     if result.is_random:
-        of_liveness = _of_liveness(properties, recheck)
+        of_liveness = _liveness_properties(properties, recheck)
         if result.verdict is TlcVerdict.TEMPORAL:  # TLC stopped early, so check the other formulas again
             result = recheck([name for name in properties if name not in of_liveness])
         return _undecided(result, of_liveness, _RANDOM) if result.verdict is TlcVerdict.HOLDS else result
     is_constrained = configuration.constraints or configuration.action_constraints
     if result.verdict is TlcVerdict.HOLDS and is_constrained and not _has_fair_run(recheck):
-        return _undecided(result, _of_liveness(properties, recheck), _NO_FAIR_RUN)
+        return _undecided(result, _liveness_properties(properties, recheck), _NO_FAIR_RUN)
     return result
 
 
@@ -69,7 +69,7 @@ def _has_fair_run(recheck: Recheck) -> bool:
     return result.verdict is TlcVerdict.TEMPORAL
 
 
-def _of_liveness(properties: Sequence[str], recheck: Recheck) -> tuple[str, ...]:
+def _liveness_properties(properties: Sequence[str], recheck: Recheck) -> tuple[str, ...]:
     """Returns the liveness properties among `properties`, which must include at least one.
 
     TLC only says whether a whole configuration has liveness, so each property is tried alone.

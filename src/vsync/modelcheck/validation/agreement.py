@@ -277,7 +277,7 @@ def _check_protocol(
                 lines = [(number, packed.add(fields)) for number, fields in reader.objects()] if has_steps else []
             runs = possible_runs(lines, prefix)
             if not with_lifecycle:
-                runs = ([(number, _unless_of_lifecycle(fields)) for number, fields in run] for run in runs)
+                runs = ([(number, _strip_if_lifecycle_step(fields)) for number, fields in run] for run in runs)
             lines = best_order(runs, stop)
             foreign.append(of_other_protocols(reader.header) if has_steps else "")
             numbers.append([number for number, _ in lines])
@@ -312,7 +312,7 @@ def _check_protocol(
     ]
 
 
-def _unless_of_lifecycle(line: Mapping[str, Any]) -> Mapping[str, Any]:
+def _strip_if_lifecycle_step(line: Mapping[str, Any]) -> Mapping[str, Any]:
     """Strips a step of Lifecycle down to its action, so that it counts as not checked. Other lines are unchanged."""
     return {"action": line["action"]} if str(line.get("action")).startswith("Lifecycle!") else line
 

@@ -190,7 +190,7 @@ class ConditionTeller:
             return f"{self._quoted(operands[0].text, obstacle)} is false", ["it is true", *facts[:FACTS_MAX]]
         if operator not in _RELATIONS:
             return f"{self._quoted(obstacle.text, obstacle)} is true", ["it is false", *facts[:FACTS_MAX]]
-        asked = self._asked(obstacle)
+        asked = self._operands_to_quote(obstacle)
         if operator == "=" and operands[0] not in asked:
             operands = operands[::-1]
         left, right = (
@@ -206,16 +206,16 @@ class ConditionTeller:
 
     # -- parts of sentences
 
-    def _asked(self, obstacle: Obstacle) -> list[Term]:
+    def _operands_to_quote(self, obstacle: Obstacle) -> list[Term]:
         """Returns the operands of a false comparison that a sentence should quote as text, and not replace by values.
 
         If any operand has a name, at least one is quoted. Otherwise the sentence could read "only if n1 is not n1".
         """
         named = [term for term in obstacle.operands if term.text not in (term.value, *_EMPTY)]
         longest = sorted(named, key=lambda term: -len(term.text))[:1]
-        return [term for term in named if not self._is_given(term, obstacle)] or longest
+        return [term for term in named if not self._should_show_value(term, obstacle)] or longest
 
-    def _is_given(self, term: Term, obstacle: Obstacle) -> bool:
+    def _should_show_value(self, term: Term, obstacle: Obstacle) -> bool:
         """Returns whether a sentence should show the value of the operand `term` instead of its text.
 
         That is so if the text consists only of parameters, and the value is short and is not a bare number.

@@ -61,7 +61,7 @@ def possible_runs(lines: Sequence[Numbered], prefix: int | None = None) -> Itera
         for order in orders_across_restarts([fields for _, fields in by_clock]):
             run = [by_clock[place] for place in order][:prefix]
             _require_senders([fields for _, fields in run])
-            stops = _stops([fields for _, fields in run])
+            stops = _assumed_crashes([fields for _, fields in run])
             yield [(number, each) for place, (number, line) in enumerate(run) for each in (line, *stops.get(place, ()))]
     except MissingSite:
         raise
@@ -131,7 +131,7 @@ def _require_senders(lines: Sequence[Line]) -> None:
             raise MissingSite(f"the witness of {q}", lines, place)
 
 
-def _stops(lines: list[Line]) -> dict[int, list[Line]]:
+def _assumed_crashes(lines: list[Line]) -> dict[int, list[Line]]:
     """Returns a crash for each site and process whose end is not recorded.
 
     Each key is the index of the line after which to insert its crashes, which is the last line of their site.

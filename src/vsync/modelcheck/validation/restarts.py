@@ -36,7 +36,7 @@ class _Disk(NamedTuple):
 
 
 @define
-class _Shown:
+class _StartEvidence:
     """The evidence in the log of one run of a node (a start) about whether it came before or after the node's other
     runs.
     """
@@ -162,8 +162,8 @@ def _add_starts(logs: _Logs, lines: Sequence[Line], starts: Sequence[_Start]) ->
             logs.after[logs.places[start][0]].append(logs.places[before][-1])
 
 
-def _starts_in(lines: Sequence[Line]) -> dict[_Start, _Shown]:
-    starts: defaultdict[_Start, _Shown] = defaultdict(_Shown)
+def _starts_in(lines: Sequence[Line]) -> dict[_Start, _StartEvidence]:
+    starts: defaultdict[_Start, _StartEvidence] = defaultdict(_StartEvidence)
     for line in lines:
         if "node" not in line:
             continue
@@ -179,7 +179,7 @@ def _starts_in(lines: Sequence[Line]) -> dict[_Start, _Shown]:
     return starts
 
 
-def _orders_of(starts: Mapping[_Start, _Shown]) -> Iterator[tuple[_Start, ...]]:
+def _orders_of(starts: Mapping[_Start, _StartEvidence]) -> Iterator[tuple[_Start, ...]]:
     """Yields each order of the nodes' runs (starts) that the evidence in their logs allows.
 
     Each order lists the runs node by node. The wall clocks decide only which order is yielded first.

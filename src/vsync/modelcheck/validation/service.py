@@ -291,7 +291,7 @@ def _module(batch: Sequence[_Sequence]) -> str:
 
 def _written_sequence(sequence: _Sequence, processes_max: int) -> str:
     """Returns a trace as a TLA+ record, with numbers for names, and with separate lists of views and addresses."""
-    numbers = _Numbers(processes_max=processes_max, view_numbers=_smaller(sequence))
+    numbers = _Numbers(processes_max=processes_max, view_numbers=_small_view_numbers(sequence))
     groups = ", ".join(str(numbers.group(name)) for name in sequence.groups)
     events = ",\n".join(_written(placed, numbers) for placed in sequence.events)
     views, addresses = (", ".join(known) for known in (numbers.views, numbers.addresses))
@@ -309,7 +309,7 @@ def _written_sequence(sequence: _Sequence, processes_max: int) -> str:
     )
 
 
-def _smaller(sequence: _Sequence) -> dict[int, int]:
+def _small_view_numbers(sequence: _Sequence) -> dict[int, int]:
     """Maps the view numbers of a trace to smaller ones, as they may be too large for TLC.
 
     Guarantees only ask which of two numbers is smaller, and whether they are consecutive. Both are preserved.

@@ -138,11 +138,11 @@ def _call(expression: Expression) -> Call | None:
     definition, (module, name) = expression.original, expression.defined_as
     # The arguments of an instance come before those of the definition, hence from the end.
     pairs = zip(reversed(list(definition.getParams())), reversed(expression.operands), strict=False)
-    names = {str(each.getName()): value for each, operand in reversed(list(pairs)) if (value := _written(operand))}
+    names = {str(each.getName()): value for each, operand in reversed(list(pairs)) if (value := _value_text(operand))}
     return Call(module=module, name=name, arguments=list(names.values()), names=names, within=[])
 
 
-def _written(expression: Expression) -> str | None:
+def _value_text(expression: Expression) -> str | None:
     """Returns the value of an expression as text, or None if it is an operator or has no value in this state."""
     if is_a(expression.node, "OpArgNode") or expression.level == TEMPORAL_LEVEL:
         return None
@@ -225,19 +225,21 @@ def _why_not_allowed(choice: Expression) -> Iterator[Fact]:
         yield from _why(choice)
         return
     action, call, state = miss.action, _call(miss.action), choice.index + 1
-    truth = _written(action) == "TRUE"
+    truth = _value_text(action) == "TRUE"
     # Other conjuncts beside the action may set further variables.
     beside = (each for each in assigned(choice) if call and each.module == call.module)
     variables = {each.text: each for each in (*beside, *assigned(action))}
-    changed = {name: each for name, each in variables.items() if _written(each) != _written(each.in_next_state)}
-    read = {} if truth or not action.meaning else {each.text: _written(each) for each in action.meaning.state_names()}
+    changed = {name: each for name, each in variables.items() if _value_text(each) != _value_text(each.in_next_state)}
+    read = (
+        {} if truth or not action.meaning else {each.text: _value_text(each) for each in action.meaning.state_names()}
+    )
     terms = [Term(text=name, value=value) for name, value in read.items() if value and name not in changed]
     yield Fact(role="action", text="", module=action.module, truth=truth, state=state, terms=terms, call=call)
     yield from (_values("change", state, each, each.in_next_state) for each in changed.values())
     if not miss.guards:
         yield from (_values("effect", state, variable.in_next_state, right) for variable, right in miss.effects)
     elif miss.guards[0].operator == "$BoundedExists" and not any(miss.guards[0].parts()):
-        empty = next((each for each in miss.guards[0].sets if _written(each) == "{}"), miss.guards[0].sets[0])
+        empty = next((each for each in miss.guards[0].sets if _value_text(each) == "{}"), miss.guards[0].sets[0])
         yield _fact("empty", empty)
     else:
         yield from _why(miss.guards[0])
@@ -276,7 +278,7 @@ def _premises(condition: Expression) -> Iterator[Fact]:
     if condition.operator in AND and condition.truth:
         for part in condition.operands:
             yield from _premises(part)
-    elif not _is_bare(condition):
+    elif not _compares_plain_values(condition):
         yield _fact("premise", condition)
 
 
@@ -294,7 +296,7 @@ def _elements(quantifier: Expression, part: Expression) -> Iterator[Fact]:
         is_index = elements.operator in ("DOMAIN", "..") and all(is_a(each, "IntValue") for each in values.values())
         named = elements.operands if elements.operator == "$SetEnumerate" else []
         if len(named) == 1 and named[0].operator in ("$SetOfAll", *_OF_SETS):
-            sources = {each.text: value for each in elements.state_names() if (value := _written(each))}
+            sources = {each.text: value for each in elements.state_names() if (value := _value_text(each))}
             terms = [Term(text=name, value=value) for name, value in sources.items()]
             yield _fact("source", part, terms=terms, text=", ".join(values))
         elif elements.operator != "$SetEnumerate" and not is_constant and not is_index:
@@ -311,7 +313,7 @@ def _elements(quantifier: Expression, part: Expression) -> Iterator[Fact]:
 
 def _fact(role: Any, formula: Expression, terms: list[Term] | None = None, text: str = "") -> Fact:
     text = text or formula.text
-    if terms is None and _is_bare(formula):
+    if terms is None and _compares_plain_values(formula):
         # Two bare values do not say what is compared, so their variables keep their names.
         named = [_argument(each) for each in formula.operands]
         names = [each.operator if each.is_variable else each.text for each in named]
@@ -329,7 +331,7 @@ def _fact(role: Any, formula: Expression, terms: list[Term] | None = None, text:
     )
 
 
-def _is_bare(formula: Expression) -> bool:
+def _compares_plain_values(formula: Expression) -> bool:
     """Returns whether `formula` only compares two plain values, as `2 = 1` does, and so tells a reader nothing."""
     return bool(_TWO_VALUES.fullmatch(formula.text)) and not any(_terms(formula))
 
@@ -352,14 +354,16 @@ def _terms(formula: Expression) -> Iterator[Term]:
         operands = [*formula.sets, *formula.operands[0].state_names()]
     elif formula.operator in ("$FcnApply", "$RcdSelect", "ENABLED", "UNCHANGED"):
         operands = []  # the whole function is of no interest, and an action has no value of its own
-    operands = [each for operand in operands for each in list(_counted(operand)) or [operand]]
-    for term in {each.text: each for each in (*formula.variables(), *operands) if _is_open(each)}.values():
-        value = _written(term)
+    operands = [each for operand in operands for each in list(_counted_sets(operand)) or [operand]]
+    for term in {
+        each.text: each for each in (*formula.variables(), *operands) if _is_value_worth_showing(each)
+    }.values():
+        value = _value_text(term)
         if value not in (None, term.text, "TRUE", "FALSE"):
             yield Term(text=term.text, value=str(value), since=_since(term))
 
 
-def _counted(number: Expression, *, in_set: bool = False) -> Iterator[Expression]:
+def _counted_sets(number: Expression, *, in_set: bool = False) -> Iterator[Expression]:
     r"""Yields the sets whose elements an expression such as `2 * Cardinality(S \cap T)` counts.
 
     An explanation shows these sets, since the number alone does not say who is counted.
@@ -368,19 +372,19 @@ def _counted(number: Expression, *, in_set: bool = False) -> Iterator[Expression
         if number.operator == "Cardinality" and number.operands[0].operator in _OF_SETS:
             yield number.operands[0]
         for operand in number.operands:
-            yield from _counted(operand, in_set=in_set or number.operator == "Cardinality")
+            yield from _counted_sets(operand, in_set=in_set or number.operator == "Cardinality")
     elif in_set:
         yield number
         if number.definition and number.meaning and not number.operands:  # and what such a set is about
             yield from (each for each in number.meaning.state_names() if not each.is_declared)
 
 
-def _is_open(operand: Expression) -> bool:
+def _is_value_worth_showing(operand: Expression) -> bool:
     """Returns whether the value of `operand` is worth showing, because its text does not already show the value."""
     if is_a(operand.node, "OpArgNode"):
         return False
     if operand.operator in _LITERALS:
-        return any(_is_open(each) and each.text != _written(each) for each in operand.operands)
+        return any(_is_value_worth_showing(each) and each.text != _value_text(each) for each in operand.operands)
     return True
 
 

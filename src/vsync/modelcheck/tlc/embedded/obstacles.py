@@ -67,19 +67,19 @@ class Search:
         """
         formula = _with_next(formula, way.following)
         path, operator, operands = (*above, formula), formula.operator, formula.operands
-        if _written(formula) == "TRUE":
+        if _value_text(formula) == "TRUE":
             yield Way(way.following, way.passed + 1)
         elif listed := _failing_list(formula, self._lists):
-            self._ends((*path, listed), way)
+            self._note_dead_end((*path, listed), way)
         elif operator in AND:
             yield from self.through(operands, way, path)
         elif operator == "$BoundedForall":
-            yield from self.through([part for part in formula.parts() if _written(part) != "TRUE"][:1], way, path)
+            yield from self.through([part for part in formula.parts() if _value_text(part) != "TRUE"][:1], way, path)
         elif operator in (*OR, "$BoundedExists") and (parts := list(islice(formula.parts(), CHOICES_MAX))):
             for part in parts:
                 yield from self.ways(part, way, path)
             if operator not in OR and len(parts) > 1:
-                self._ends(path, way)  # if no element gets further than the others, none of them is to blame
+                self._note_dead_end(path, way)  # if no element gets further than the others, none of them is to blame
         elif operator == "=>":
             yield from self.ways(operands[1], way, path)
         elif operator == "=" and operands[1].operator == "TRUE":
@@ -91,7 +91,7 @@ class Search:
         elif states := _assigning(formula, way.following):
             yield from (Way(state, way.passed + 1) for state in states)
         else:
-            self._ends(path, way)
+            self._note_dead_end(path, way)
 
     def obstacles(self) -> list[Obstacle]:
         """Returns the result of the search: the false condition at which the most successful evaluation path has ended.
@@ -125,7 +125,7 @@ class Search:
         for further in self.ways(parts[0], way, path):
             yield from self.through(parts[1:], further, path)
 
-    def _ends(self, path: tuple[Expression, ...], way: Way) -> None:
+    def _note_dead_end(self, path: tuple[Expression, ...], way: Way) -> None:
         # Ignore a path for another action than the line's, which ends at a test such as `e.action = "Abcast!Order"`.
         # Also ignore a path for an unrecorded step between two lines.
         is_other_action = path[-1].source.startswith((f"{self.names.line}.action ", f"{self.names.line}.action="))
@@ -154,7 +154,7 @@ def _assigning(formula: Expression, following: Any) -> list[Any]:
             assigned += 1
     if pairs and assigned == len(pairs):
         return [following]  # TLC 2.15 cannot compare some functions that an EXCEPT has only just made
-    return [following] if _written(_with_next(formula, following)) == "TRUE" else []
+    return [following] if _value_text(_with_next(formula, following)) == "TRUE" else []
 
 
 def _unassigned(variable: Expression, following: Any) -> Any:
@@ -178,7 +178,7 @@ def _failing_list(formula: Expression, lists: Sequence[str]) -> Expression | Non
     used = formula.operands
     if formula.operator in QUANTIFIERS:
         used = [element for each in formula.sets for element in each.operands]
-    return next((each for each in used if each.operator in lists and _written(each) not in ("{}", None)), None)
+    return next((each for each in used if each.operator in lists and _value_text(each) not in ("{}", None)), None)
 
 
 def _false_pairs(names: Expression) -> Iterator[tuple[str, Expression]]:
@@ -210,14 +210,14 @@ def _obstacle(path: tuple[Expression, ...], variable: str = "") -> Obstacle:
         # In `a # b => Excused`, the two values are in the premise.
         compared = next((each for each in reversed(premises) if each.operator == "/="), condition)
     is_equation = compared.operator == "=" or compared is not condition
-    sides = [Term(text=each.source, value=_written(each) or "?") for each in compared.operands if is_equation]
+    sides = [Term(text=each.source, value=_value_text(each) or "?") for each in compared.operands if is_equation]
     if condition.operator == "UNCHANGED":
         kept = condition.operands[0]
         both = {f"{kept.source}'": kept.in_next_state, kept.source: kept}
-        sides = [Term(text=text, value=value) for text, each in both.items() if (value := _written(each))]
+        sides = [Term(text=text, value=value) for text, each in both.items() if (value := _value_text(each))]
     terms = {} if sides else {term.text: term for term in _terms(condition, DEPTH_MAX)}
     for each in compared.variables():
-        if _written(each) and is_a(each.value, "IntValue", "StringValue"):
+        if _value_text(each) and is_a(each.value, "IntValue", "StringValue"):
             terms.setdefault(each.source, Term(text=each.source, value=str(each.value)))
     return Obstacle(
         variable=variable,
@@ -230,13 +230,13 @@ def _obstacle(path: tuple[Expression, ...], variable: str = "") -> Obstacle:
         bound=list(_bound(path)),
         operator=condition.operator,
         operands=[
-            Term(text=each.source, value=_written(each) or "?")
+            Term(text=each.source, value=_value_text(each) or "?")
             for each in (condition.sets if condition.operator in QUANTIFIERS else condition.operands)
         ],
         names=_names(compared),
         entered=[_call(*name, each) for each in path if (name := each.defined_as)],
         used=list(_used(condition, USED_DEPTH_MAX)),
-        before=_written(_with_next(compared, compared.run.states[0]).operands[0]) if variable and sides else None,
+        before=_value_text(_with_next(compared, compared.run.states[0]).operands[0]) if variable and sides else None,
     )
 
 
@@ -259,7 +259,7 @@ def _names(condition: Expression) -> dict[str, str]:
         whole = each.operands[0] if each.operator == "$RcdSelect" else each
         is_of_line = whole is not each and whole.operator == "line"
         is_number = each.defined_as and not each.operands and each.level == CONSTANT_LEVEL
-        if not (whole.is_variable or is_of_line or is_number) or not (value := _written(each)):
+        if not (whole.is_variable or is_of_line or is_number) or not (value := _value_text(each)):
             continue
         if not is_number or value.isdecimal():
             names[each.source] = value
@@ -267,7 +267,7 @@ def _names(condition: Expression) -> dict[str, str]:
 
 
 def _call(module: str, name: str, formula: Expression) -> Call:
-    arguments = [_written(each) or "?" for each in formula.operands if not is_a(each.node, "OpArgNode")]
+    arguments = [_value_text(each) or "?" for each in formula.operands if not is_a(each.node, "OpArgNode")]
     parameters = [str(each.getName()) for each in formula.original.getParams()]
     names = dict(zip(parameters, arguments, strict=True)) if len(parameters) == len(arguments) else {}
     return Call(module=module, name=name, arguments=arguments, names=names, within=[])
@@ -286,7 +286,7 @@ def _terms(formula: Expression, depth: int) -> Iterator[Term]:
     """Yields the subexpressions on which the condition `formula` depends, with their values, to `depth` levels."""
     if not depth or not is_a(formula.node, "OpApplNode", "LetInNode", "SubstInNode") or not _is_in_sources(formula):
         return
-    value = _written(formula)
+    value = _value_text(formula)
     if formula.operator == "$IfThenElse" and value is not None and formula.meaning is not None:
         yield from (*_terms(formula.operands[0], depth), *_terms(formula.meaning, depth))
         return
@@ -310,7 +310,7 @@ def _is_in_sources(formula: Expression) -> bool:
     return not formula.operator or formula.module in formula.run.modules
 
 
-def _written(expression: Expression) -> str | None:
+def _value_text(expression: Expression) -> str | None:
     """Returns the value of `expression` as text, or None if it has none, as when a variable has no next value yet."""
     with suppress(JException):
         return on_one_line(str(expression.value))

@@ -53,7 +53,7 @@ def archive_options(java: Path, jar: Path, scratch: Path) -> tuple[str, ...]:
 
     The result is empty if the cache has no usable archive.
     """
-    name = _entry(java, jar)
+    name = _archive_name(java, jar)
     if not name or not cache.restore(name, scratch / _FILE) or not (scratch / _FILE).stat().st_size:
         return ()
     # Java would report an archive that does not fit in the middle of TLC's output.
@@ -65,7 +65,7 @@ def prepare_archive(java: Path, jar: Path, options: Sequence[str], stop: threadi
 
     Building takes about two seconds. `options` are the JVM's options for a short run.
     """
-    name = _entry(java, jar)
+    name = _archive_name(java, jar)
     if not name or name in _asked:
         return
     _asked.add(name)
@@ -74,7 +74,7 @@ def prepare_archive(java: Path, jar: Path, options: Sequence[str], stop: threadi
             cache.store(name, _made(java, jar, options, stop))
 
 
-def _entry(java: Path, jar: Path) -> str:
+def _archive_name(java: Path, jar: Path) -> str:
     """Returns the name under which the cache stores the class archive for this Java and this jar.
 
     The name is empty if no archive can be used: when the jar is not the bundled TLC, or `java` is only a wrapper

@@ -51,7 +51,7 @@ def _steps(trace: Sequence[Line]) -> list[Steps]:
         for lines in clusters.values():
             if all(_context(line)["durable"] for _, line in lines):
                 cluster = _Cluster(max(int(_context(line)["founders"]) for _, line in lines))
-                for number, line in _stored(lines):
+                for number, line in _without_lost_steps(lines):
                     for hello in hellos_in(line):
                         if attempts.get(hello["attempt"], number) >= number:
                             raise _missing_log(hello["node"], f"{line['node']} has heard from it")
@@ -87,7 +87,7 @@ def _missing_log(node: int, evidence: str) -> InputError:
     return MissingLog(f"a log of node {node} is missing, since {evidence}: add the .steps files of all its starts")
 
 
-def _stored(lines: list[_Numbered]) -> list[_Numbered]:
+def _without_lost_steps(lines: list[_Numbered]) -> list[_Numbered]:
     """Return the lifecycle steps without those whose effects were lost in a crash.
 
     A node's last steps before a crash are left out if its next run finds a disk without their effects.
@@ -97,12 +97,12 @@ def _stored(lines: list[_Numbered]) -> list[_Numbered]:
     for number, line in lines:
         earlier, disk = by_node[line["node"]], line["variables"]["disk"]
         if line["action"] == "Lifecycle!Start" and disk["system"]:  # an empty disk may as well be a new one
-            lost.update(_not_on(disk, earlier))
+            lost.update(_steps_lost_in_crash(disk, earlier))
         earlier.append((number, line))
     return [(number, line) for number, line in lines if number not in lost]
 
 
-def _not_on(disk: Line, steps: list[_Numbered]) -> list[int]:
+def _steps_lost_in_crash(disk: Line, steps: list[_Numbered]) -> list[int]:
     """Return the line numbers of a node's last ``steps`` whose effects did not reach the disk before a crash.
 
     ``disk`` is what the node finds when it restarts. One input can cause several steps, such as Learn and Confirm,

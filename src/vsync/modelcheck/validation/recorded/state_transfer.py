@@ -276,19 +276,19 @@ class _Group:
             case "Forfeit":
                 return {"k": int(arguments["k"])}
             case "Decline":
-                return {"q": self._known(arguments["j"], before)}
+                return {"q": self._known_joiner(arguments["j"], before)}
             case "ReceiveAsk":
                 k = int(arguments["k"])
                 return {"q": self._joiner(arguments["q"], k), "k": k, "number": int(arguments["next"])}
             case "SendBlock":
-                return {"q": self._known(arguments["j"], before), "window": int(arguments["window"])}
+                return {"q": self._known_joiner(arguments["j"], before), "window": int(arguments["window"])}
             case "ReceiveBlock":
                 k, number, of, origin = (int(each) for each in arguments["block"])
                 return {"block": f"<<{k}, {number}, {of}, {origin}>>"}
             case "ReceiveAcknowledgement":
-                return {"q": self._known(arguments["q"], before), "number": int(arguments["next"])}
+                return {"q": self._known_joiner(arguments["q"], before), "number": int(arguments["next"])}
             case "ReceiveDone":
-                return {"q": self._known(arguments["q"], before)}
+                return {"q": self._known_joiner(arguments["q"], before)}
             case "Break":
                 return {"kept": truth(arguments["kept"])}
             case _:
@@ -301,7 +301,7 @@ class _Group:
         """
         return self._joiner(process, self.since[k].get(process, k))
 
-    def _known(self, q: str, before: Mapping[str, Any]) -> str:
+    def _known_joiner(self, q: str, before: Mapping[str, Any]) -> str:
         """Return the number that stands in TLC for the joiner ``q``, according to the donor's variables ``before`` a
         step.
 

@@ -116,7 +116,7 @@ def _system_steps(trace: Sequence[Line]) -> Steps | list[Steps]:
     )
 
 
-def _few(trace: Sequence[Line]) -> int:
+def _large_view_threshold(trace: Sequence[Line]) -> int:
     """Returns the number of sites above which a view counts as large, if a simulated run has overridden that threshold.
 
     Returns 0 if the run uses the default.
@@ -198,7 +198,7 @@ class _Run:
         self.sites: set[str] = set()  # all sites that take a step
         self.with_contents: set[str] = set()  # the sites that record what their processes receive
         self.configurations = Configurations()
-        self.few = _few(trace)
+        self.few = _large_view_threshold(trace)
         self.by_older_rule: set[str] = set()  # the actions that some site takes as in a wire version below 8
         self.by_present_rule: set[str] = set()  # the actions that some site takes as currently specified
         self.gbcasts: Counter[tuple[int, int]] = Counter()  # by view and epoch
