@@ -187,7 +187,10 @@ class Member:
                 read.heard.add(self.p)
                 self.answered = self.acknowledged
         if self.answered != self.acknowledged:
-            self.tell("Answer", n=self.p, k=k)
+            # This tells the Answer in Working, which is the only step there with a k. The name Answer would also fit
+            # the one in AnswerBarrier, for each waiting read. So each such step would multiply the states that the
+            # module may be in, and the evaluator takes all later steps in each of them.
+            self.tell("Working", n=self.p, k=k)
             self.answered = self.acknowledged
 
     def barriers_answered_by(self, answers):
