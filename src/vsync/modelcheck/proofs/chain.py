@@ -1,9 +1,9 @@
-"""Makes the links of a chain of proofs about one transition system.
+"""Splits the proof about one large transition system into a chain of smaller proofs, called links.
 
-A link is a proof about a *projection* of the system: it has only some of the relations, and of each action only the
-guards and changes that are about those. Leaving out a guard allows more steps, and the changes that remain may not
-depend on what is left out. So each run of the system is a run of the projection, and what a link proves holds for the
-system. A later link may therefore assume it, before and after each step.
+A link is a proof about a *projection* of the system. A projection has only some of the relations, and keeps only the
+guards and changes that are about those relations. Leaving out a guard allows more steps, and the remaining changes may
+not depend on anything that is left out. So each run of the system is also a run of the projection, and what a link
+proves holds for the whole system. A later link may therefore assume those results, before and after each step.
 
 Taube and others, *Modularity for Decidability of Deductive Verification*, 2018.
 """
@@ -31,7 +31,7 @@ __all__ = ["assume", "changing", "link", "replacing", "without_ghosts"]
 
 
 def assume(earlier: Proof, *names: str) -> list[Assumption]:
-    """Returns these invariants, lemmas or guarantees of an earlier link as assumptions."""
+    """Look up invariants, lemmas or guarantees of an earlier proof by name, and return them as assumptions."""
     proved = {each.name: each for each in (*earlier.invariants, *earlier.lemmas, *earlier.guarantees)}
     return [Assumption(proved[name], earlier) for name in names]
 
@@ -45,9 +45,10 @@ def link(
     planted: Mapping[str, Action | str],
     **fields: Any,
 ) -> Proof:
-    """Returns a proof about the projection of the system onto the relations and functions named in `uses`.
+    """Return a proof about a projection of `system`, which keeps only some of its relations and functions.
 
-    `facts` has, by action, a function of its parameters that returns `Step.therefore`. `fields` are those of `Proof`.
+    `uses` has the names to keep, separated by spaces. `facts` maps the name of an action to a function of the action's
+    parameters, which returns the facts for `Step.therefore`. `fields` are passed on to `Proof`.
     """
     names = set(uses.split())
     declared = {each.name for each in system.relations} | {each.name for each in system.functions}
@@ -82,7 +83,10 @@ def link(
 
 
 def without_ghosts(system: Proof) -> Proof:
-    """Returns the system without its ghosts. Raises AssertionError if one of them affects what the system can do."""
+    """Return the system without its ghost relations, which only record history for the proofs.
+
+    Raises AssertionError if a ghost affects what the system can do.
+    """
     ghosts = {each.name for each in system.relations if each.ghost}
     s = system.state()
     for action in system.actions:
@@ -100,9 +104,10 @@ def without_ghosts(system: Proof) -> Proof:
 def replacing(
     action: Action, sentence: str, guard: Callable[..., Formula], by: Callable[..., Formula] | None = None
 ) -> Action:
-    """Returns a planted mistake: the action without one of its guards, or with another in its place.
+    """Return a copy of an action with a planted bug: one guard is removed, or replaced with the guard `by`.
 
-    `guard` and `by` are functions of the state and the parameters, like the step of the action.
+    `guard` is the guard to remove. Both guards are functions of the state and the action's parameters. `sentence`
+    describes the bug.
     """
 
     def step(s: State, *arguments: Any) -> Step:
@@ -116,7 +121,10 @@ def replacing(
 
 
 def changing(action: Action, sentence: str, change: Callable[..., Change]) -> Action:
-    """Returns a planted mistake: the action with another change of one relation, given its state and parameters."""
+    """Return a copy of an action with a planted bug: one relation gets a wrong new value.
+
+    `change` takes the state and the action's parameters, and returns the wrong `Change`. `sentence` describes the bug.
+    """
 
     def step(s: State, *arguments: Any) -> Step:
         right: Step = action.step(s, *arguments)
@@ -136,7 +144,10 @@ def _without_numbers(formula: Formula) -> str:
 def _projected(
     system: Proof, action: Action, hidden: set[str], facts: Callable[..., Sequence[Invariant]] | None
 ) -> Action:
-    """Returns the action without what is about the `hidden` names."""
+    """Return a copy of an action without the guards that mention a name in `hidden`, and without the changes to those.
+
+    `facts`, if given, takes the action's parameters and returns the facts for `Step.therefore`.
+    """
     sorts = {relation.name: relation.sorts for relation in system.relations}
 
     def step(s: State, *arguments: Any) -> Step:
@@ -162,7 +173,9 @@ def _projected(
 
 
 def _completed(system: Proof, s: State) -> State:
-    """Returns the state of a projection, with arbitrary values for the other relations of the system."""
+    """Extend the state `s` of a projection to a state of the whole system, with arbitrary values for the other
+    relations.
+    """
     return State({relation.name: getattr(s, relation.name, relation.z3) for relation in system.relations})
 
 

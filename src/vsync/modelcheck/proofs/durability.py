@@ -1,15 +1,28 @@
-"""Proves durability: what a client has been shown is in the state of every later group, and a log with it remains.
+"""Proves durability: an update that a client has seen is in the state of every later view, and survives in a log.
 
-That holds for any number of nodes, views, restarts and updates, with joins, crashes of all members, lost logs, and
-holders that change. Members apply and log at their own pace. Updates need not be uniform, and an excluded member may go
-on applying, logging and replying in its old view, so the ends of logs differ. An operator who forces an era gives up
-what was shown before it; the guarantees hold again within the new era, although the old logs are still there.
+This holds for any number of nodes, views, restarts and updates. Members may join or all crash, logs may be lost, and
+the set of nodes with a log may change. Members apply and log updates at their own pace. Updates need not be uniform,
+and an excluded member may continue to apply, log and reply in its old view, so the ends of logs differ. An operator who
+forces a new era gives up what was shown before it. The guarantees hold again within the new era, although the old logs
+are still there.
 
-The argument is like that of Paxos, with views for ballots. An update is shown only when all members of a covered view
-have logged it. A later view gets its state from a survivor, or from a log that reaches the watermark; either way, the
-state has passed through one member of the covered view. So if it lacks an update, that member has not logged the
-update, and never will (`Bound`). Quorums play no part in that: with too few logs, the group does not restart. They
-are needed to show that a log remains, and to restart without a watermark.
+The relations use these terms of the specification:
+
+- An update is *shown* when a reply, a read or a watch reveals it to a client.
+- The *holders* are the nodes that have a copy of the service's log and count in its quorums.
+- A view is *covered* once at least half of the holders have logged it, and the watermark has been raised to it.
+- A member has *confirmed* an update in a view if it has applied the update there, and has logged it.
+- A *sure* holder is a voter that was in a covered view since the cluster's list of nodes last changed, or a founder of
+  the cluster. It remains a holder until that list changes.
+- When the watermark is lost, the logs of a majority can *vouch* for a view: they show that no later view was covered.
+
+The argument is like that of Paxos, with views in place of ballots. An update is shown only when all members of a
+covered view have logged it. A later view gets its state from a survivor, or from a log that reaches the watermark.
+Either way, the state has passed through one member of the covered view. So if the state lacks an update, that member
+has not logged the update, and never will (`Bound`).
+
+Quorums play no part in this argument: with too few logs, the group does not restart. Quorums are needed to show that a
+log remains, and to restart without a watermark.
 
 Spec: `spec/tools/Recovery.tla`, `spec/checks/proofs/PRRecovery.tla`. Paper: Birman and Joseph 1987, section 3.6.
 """
@@ -165,22 +178,29 @@ INVARIANTS = (
 
 
 def never_confirms(s: State, n: Term, v: Term, u: Term) -> Formula:
-    """The member at n has not confirmed u in view v, and can no longer log it, or no longer apply it."""
+    """The member at node n has not logged update u in view v, and never will.
+
+    Either the member logs nothing more of that view, or it has moved on to the next view without applying u.
+    """
     return And(Not(s.confirmed(n, v, u)), Or(s.closed(n, v), And(s.survived(n, v), Not(s.applied(n, v, u)))))
 
 
 def has_all_shown(s: State, n: Term) -> Formula:
-    """The log of n has every update that was shown."""
+    """The log of node n has every update that a client has seen."""
     return forall(V, U)(lambda v, u: given(s.shown(v, u))(s.logged(n, u)))
 
 
 def suffices(s: State, x: Term, v: Term) -> Formula:
-    """A log that ends in view x reaches the watermark, or a restart without one has set that beyond view v."""
+    """A log that ends in view x is recent enough to restart the group, because it reaches the watermark.
+
+    There is one exception. If the watermark was lost, and a restart has set it to a view later than v, the log need not
+    reach that view.
+    """
     return forall(V)(lambda m: given(s.watermark(m), before(x, m))(s.adopted(m), before(v, m)))
 
 
 def intact_majority(s: State, q: Term, holders: Term) -> Formula:
-    """The nodes q are more than half of the holders, and have not lost their logs."""
+    """The nodes q are a majority of `holders`, the nodes with a copy of the log, and none of q has lost its log."""
     return And(majority(q, holders), forall(N)(lambda n: given(among(n, q))(Not(s.lost(n)))))
 
 

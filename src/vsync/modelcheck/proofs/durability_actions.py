@@ -1,7 +1,10 @@
-"""The relations, actions and planted mistakes for the proof of durability.
+"""The relations, actions and planted bugs for the proof of durability.
 
-`durability` describes what is proved, and what is left out. The actions are coarser than those of `Recovery`, and allow
-more. `Moves` in `spec/checks/proofs/MCProveRecovery.tla` says which of them each step of `Recovery` is.
+`durability` describes what is proved and what is left out, and defines *shown*, *holder*, *covered*, *sure* and
+*vouch*. In the formulas, n is a node, v and w are views, u is an update, and q is a set of nodes.
+
+The actions are coarser than those of `Recovery`, and allow more runs. `Moves` in
+`spec/checks/proofs/MCProveRecovery.tla` maps each step of `Recovery` to these actions.
 
 Spec: `spec/tools/Recovery.tla`, `spec/checks/proofs/PRRecovery.tla`.
 """
@@ -35,7 +38,7 @@ U = Sort("Update", "u")
 Q = Sort("NodeSet", "q")
 
 Set = Callable[[Term], Formula]
-"""A set of nodes, updates or views, as the formula that an element is in it."""
+"""A set of nodes, updates or views. Called with an element, it returns the formula that the element is in the set."""
 
 NO_VIEW = Constant("no_view", V, "the view of an empty log, before all others")
 no_view = NO_VIEW.z3
@@ -79,7 +82,7 @@ def nothing(*elements: Term) -> Formula:
 
 
 def subset(sort: Sort, one: Set, other: Set) -> Formula:
-    """Each element of one set is in the other."""
+    """The set `one` is a subset of the set `other`."""
     return forall(sort)(lambda e: given(one(e))(other(e)))
 
 
@@ -97,7 +100,7 @@ def is_newest(s: State, w: Term, *others: Term) -> Formula:
 
 
 def begin_view(s: State, w: Term, members: Set, updates: Set) -> list[Change]:
-    """The group has the view w, in which these members begin with these updates."""
+    """Return the changes that make w the group's current view, in which `members` start with the state `updates`."""
     return [
         put("formed", w),
         become("current", lambda v: v == w),
@@ -109,7 +112,7 @@ def begin_view(s: State, w: Term, members: Set, updates: Set) -> list[Change]:
 
 
 def still_in_view(s: State, v: Term, nodes: Set, *others: Term) -> Formula:
-    """These nodes have members in view v that have not continued into the next."""
+    """Each of `nodes` has a member in view v that has not moved on to the next view."""
     return subset(N, nodes, lambda n: And(s.member(v, n), Not(s.survived(n, v))))
 
 
@@ -117,7 +120,10 @@ def still_in_view(s: State, v: Term, nodes: Set, *others: Term) -> Formula:
     "Recovery!Apply", "some members of v apply updates; they may be excluded already", v=V, nodes=(N,), updates=(U,)
 )
 def apply(s: State, v: Term, nodes: Set, updates: Set) -> Step:
-    """Nothing makes the other members apply them: the updates need not be uniform."""
+    """Let the members at `nodes` apply updates in view v.
+
+    Nothing forces the other members to apply the same updates, because updates need not be uniform.
+    """
     return Step(
         guards=[still_in_view(s, v, nodes)],
         changes=[grow("applied", lambda n, x, u: And(x == v, nodes(n), updates(u)))],
@@ -125,7 +131,10 @@ def apply(s: State, v: Term, nodes: Set, updates: Set) -> Step:
 
 
 def keeps_updates(s: State, v: Term, w: Term, n: Term, members: Set, updates: Set) -> Formula:
-    """The next view begins with all that the survivor n has applied. That is virtual synchrony."""
+    """`updates`, the initial state of the next view, has every update that the survivor n has applied in view v.
+
+    Virtual synchrony guarantees this.
+    """
     return subset(U, lambda u: s.applied(n, v, u), updates)
 
 
@@ -139,7 +148,7 @@ def keeps_updates(s: State, v: Term, w: Term, n: Term, members: Set, updates: Se
     updates=(U,),
 )
 def change_view(s: State, v: Term, w: Term, n: Term, members: Set, updates: Set) -> Step:
-    """Any members may leave and join."""
+    """Move the group from view v to view w. The member at node n survives, and any others may leave or join."""
     return Step(
         guards=[s.current(v), before(v, w), s.member(v, n), members(n), keeps_updates(s, v, w, n, members, updates)],
         changes=[
@@ -151,7 +160,10 @@ def change_view(s: State, v: Term, w: Term, n: Term, members: Set, updates: Set)
 
 @action("Recovery!EndGroup", "the group has no member left; excluded ones may still run", v=V)
 def end_group(s: State, v: Term) -> Step:
-    """A total failure. A member that crashes needs no action: it just takes no more steps."""
+    """End the running group, because all its members have failed.
+
+    The crash of a single member needs no action: that member just takes no more steps.
+    """
     return Step(guards=[s.current(v)], changes=[become("current", nothing), become("live", nothing)])
 
 
@@ -159,22 +171,25 @@ def end_group(s: State, v: Term) -> Step:
 
 
 def is_open(s: State, n: Term, v: Term, *others: Term) -> Formula:
-    """Since view v, the node n has not logged a later view, restarted the group, or lost its log."""
+    """The member at node n may still write updates of view v to its log.
+
+    It may not once the node has logged a later view, restarted the group, or lost its log.
+    """
     return Not(s.closed(n, v))
 
 
 def has_checkpoint(s: State, n: Term, v: Term, updates: Set) -> Formula:
-    """The log has the state with which its view began."""
+    """`updates`, the new contents of a log, include the state with which view v began."""
     return subset(U, lambda u: s.inherited(v, u), updates)
 
 
 def only_grows(s: State, n: Term, v: Term, updates: Set) -> Formula:
-    """Within a view, a log keeps what it has."""
+    """If the log of node n already ends in view v, its new contents `updates` include all that it has now."""
     return given(s.log(n, v))(subset(U, lambda u: s.logged(n, u), updates))
 
 
 def replace_log(s: State, n: Term, v: Term, updates: Set) -> list[Change]:
-    """The log of n ends in view v, and has exactly these updates."""
+    """Return the changes after which the log of node n ends in view v, and has exactly `updates`."""
     return [
         become("log", lambda m, x: Or(And(m == n, x == v), And(m != n, s.log(m, x)))),
         become("logged", lambda m, u: Or(And(m == n, updates(u)), And(m != n, s.logged(m, u)))),
@@ -183,7 +198,10 @@ def replace_log(s: State, n: Term, v: Term, updates: Set) -> list[Change]:
 
 @action("Recovery!Write", "n logs a state that its member has had in v, which may be long past", n=N, v=V, updates=(U,))
 def write(s: State, n: Term, v: Term, updates: Set) -> Step:
-    """The first write of a joiner discards whatever else its log had."""
+    """Replace the log of node n with a state that its member has had in view v.
+
+    So the first write of a joiner discards whatever else its log had.
+    """
     return Step(
         guards=[
             s.member(v, n),
@@ -206,13 +224,13 @@ def write(s: State, n: Term, v: Term, updates: Set) -> Step:
 
 
 def close_all(s: State, n: Term) -> Change:
-    """No member that the node n has had so far writes again."""
+    """Return the change after which none of the members that node n has had so far may write to the log again."""
     return grow("closed", lambda m, v: And(m == n, s.member(v, n)))
 
 
 @action("Recovery!Lose", "the log of n is lost, or found to be damaged", n=N)
 def lose(s: State, n: Term) -> Step:
-    """Any number of logs may be lost, at any time."""
+    """Empty the log of node n. Any number of logs may be lost, at any time."""
     return Step(guards=[], changes=[*replace_log(s, n, no_view, nothing), put("lost", n), close_all(s, n)])
 
 
@@ -220,12 +238,18 @@ def lose(s: State, n: Term) -> Step:
 
 
 def is_live(s: State, v: Term, *others: Term) -> Formula:
-    """The group that had view v still runs. The watermarks complete no raise by an excluded node."""
+    """The group that had view v is still running, and has not restarted since.
+
+    This is a condition for raising the watermark, because an excluded node cannot complete a raise.
+    """
     return s.live(v)
 
 
 def has_half(s: State, v: Term, holders: Term, q: Term) -> Formula:
-    """The nodes q are at least half of the holders.  Spec: DurabilityDecisions!HasHalf."""
+    """The nodes q include at least half of `holders`, the nodes with a copy of the log.
+
+    Spec: DurabilityDecisions!HasHalf.
+    """
     return half(q, holders)
 
 
@@ -235,19 +259,32 @@ def view_logged(s: State, v: Term, holders: Term, q: Term) -> Formula:
 
 
 def is_latest_covered(s: State, v: Term, *others: Term) -> Formula:
-    """No later view is covered: all members would have logged it, so none would be in v any more."""
+    """In this era, the watermark has not been raised to a view later than v.
+
+    All members would have logged such a later view, so no member would still be in v to raise the watermark.
+    """
     return forall(V, Q)(lambda w, holders: given(s.covered(w, holders))(at_most(w, v)))
 
 
 def keeps_holders(s: State, v: Term, holders: Term, q: Term) -> Formula:
-    """A sure holder stays one, and beside it only voters count.  Spec: DurabilityDecisions!HoldersInView, Counted."""
+    """`holders`, the nodes that count in the log's quorums, include every node that is sure to count.
+
+    A voter is sure to count if it is a founder, or was in a covered view, and the list of nodes has not changed since.
+    If there is such a voter, `holders` contains only voters.
+
+    Spec: DurabilityDecisions!HoldersInView, Counted.
+    """
     only_voters = subset(N, lambda n: among(n, holders), s.voter)
     return forall(V, N)(lambda x, n: given(s.sure(x, n))(among(n, holders), only_voters))
 
 
 @action("Recovery!Raise", "q, half of the holders, have logged v, and the watermark rises to it", v=V, holders=Q, q=Q)
 def raise_watermark(s: State, v: Term, holders: Term, q: Term) -> Step:
-    """The holders may be any nodes, and any others after each change of the list."""
+    """Raise the watermark to view v, which the nodes q have logged. The view then counts as covered.
+
+    q must include half of `holders`, the nodes with a copy of the log. These may be any nodes at first, and any others
+    after each change of the cluster's list of nodes.
+    """
     guards = (is_live, is_latest_covered, has_half, view_logged, keeps_holders)
     return Step(
         guards=[guard(s, v, holders, q) for guard in guards],
@@ -267,7 +304,12 @@ def is_covered(s: State, v: Term, *others: Term) -> Formula:
 
 @action("Recovery!Remove", "a node is removed, as q, half of the holders that stay, have logged v", v=V, holders=Q, q=Q)
 def remove(s: State, v: Term, holders: Term, q: Term) -> Step:
-    """The group need not be running.  Spec: DurabilityDecisions!MayRemove."""
+    """Remove a node from the cluster, after which `holders` are the remaining nodes with a copy of the log.
+
+    Half of those, the nodes q, must have logged the covered view v. The group need not be running.
+
+    Spec: DurabilityDecisions!MayRemove.
+    """
     return Step(
         guards=[is_covered(s, v), has_half(s, v, holders, q), view_logged(s, v, holders, q)],
         changes=[put("covered", v, holders), become("sure", nothing)],
@@ -275,18 +317,25 @@ def remove(s: State, v: Term, holders: Term, q: Term) -> Step:
 
 
 def nothing_covered(s: State, *others: Term) -> Formula:
-    """No view has been covered in this era."""
+    """The watermark has not been raised to any view in this era, so no client has seen an update yet."""
     return forall(V, Q)(lambda v, holders: Not(s.covered(v, holders)))
 
 
 def are_first(s: State, voters: Set, founders: Set) -> Formula:
-    """Only the first list has founders. The first start waits for them, so each view has them as holders."""
+    """A list of nodes may name `founders` only if the watermark has never been raised in this era.
+
+    Only the cluster's first list has founders. The first start of the group waits for them, so they have a copy of the
+    log in every view.
+    """
     return forall(N)(lambda n: given(founders(n))(nothing_covered(s)))
 
 
 @action("Recovery!Relist", "the list changes, and has these voters", voters=(N,), founders=(N,))
 def relist(s: State, voters: Set, founders: Set) -> Step:
-    """What the logs have recorded of the holders counts no more."""
+    """Change the cluster's list of nodes, so that it has the given voters.
+
+    The logs' records of which nodes are sure to count in a quorum become invalid.
+    """
     return Step(
         guards=[are_first(s, voters, founders)],
         changes=[become("voter", lambda n: voters(n)), become("sure", lambda v, n: And(v == no_view, founders(n)))],
@@ -294,7 +343,7 @@ def relist(s: State, voters: Set, founders: Set) -> Step:
 
 
 def are_confirmed(s: State, v: Term, nodes: Set, updates: Set) -> Formula:
-    """These nodes have logged in view v those of the updates with which it did not begin."""
+    """Each of `nodes` has logged each of `updates` in view v, except for updates that the view began with."""
     return forall(N, U)(lambda n, u: given(nodes(n), updates(u), Not(s.inherited(v, u)))(s.confirmed(n, v, u)))
 
 
@@ -305,7 +354,10 @@ def all_logged(s: State, v: Term, updates: Set) -> Formula:
 
 @action("Recovery!Show", "a reply, a read or a watch shows updates of v, which may be long past", v=V, updates=(U,))
 def show(s: State, v: Term, updates: Set) -> Step:
-    """The logs may have been lost since their members confirmed the updates."""
+    """Let a client see `updates` of view v, which all members of that view have logged.
+
+    Those logs may have been lost in the meantime.
+    """
     return Step(
         guards=[is_covered(s, v), all_logged(s, v, updates)],
         changes=[grow("shown", lambda x, u: And(x == v, updates(u)))],
@@ -321,12 +373,12 @@ def no_group(s: State, *others: Term) -> Formula:
 
 
 def reload(s: State, w: Term, n: Term) -> list[Change]:
-    """The node n starts the group from its log, alone in view w."""
+    """Return the changes by which node n restarts the group from its log, as the only member of view w."""
     return [*begin_view(s, w, lambda m: m == n, lambda u: s.logged(n, u)), close_all(s, n)]
 
 
 def is_trusted(s: State, *others: Term) -> Formula:
-    """The watermark is neither lost nor in doubt."""
+    """The watermark can be used for a restart: it is neither lost nor possibly out of date."""
     return exists(V)(lambda v: s.watermark(v))
 
 
@@ -337,7 +389,10 @@ def reaches(s: State, w: Term, n: Term, v: Term) -> Formula:
 
 @action("Recovery!Restart", "the log of n ends in v and reaches the watermark; n restarts in w", w=V, n=N, v=V)
 def restart(s: State, w: Term, n: Term, v: Term) -> Step:
-    """It need not wait for anybody, nor have the longest log."""
+    """Restart the group in the new view w from the log of node n, which ends in view v and reaches the watermark.
+
+    The node need not wait for any other node, nor have the longest log.
+    """
     return Step(
         guards=[no_group(s), is_newest(s, w), s.log(n, v), is_trusted(s), reaches(s, w, n, v)],
         changes=reload(s, w, n),
@@ -346,17 +401,17 @@ def restart(s: State, w: Term, n: Term, v: Term) -> Step:
 
 @action("Recovery!ForgetWatermarks", "the watermark, which had reached v, is lost or in doubt", v=V)
 def forget_watermarks(s: State, v: Term) -> Step:
-    """That takes a restart of the whole cluster."""
+    """Lose the watermark, or stop trusting it. This can only happen when the whole cluster restarts."""
     return Step(guards=[no_group(s), s.watermark(v)], changes=[become("watermark", nothing)])
 
 
 def between(least: Term, nodes: Term, most: Term) -> Formula:
-    """Each of three sets of nodes is a subset of the next."""
+    """`least` is a subset of `nodes`, and `nodes` is a subset of `most`."""
     return forall(N)(lambda n: And(given(among(n, least))(among(n, nodes)), given(among(n, nodes))(among(n, most))))
 
 
 def are_intact(s: State, v: Term, q: Term, *others: Term) -> Formula:
-    """The nodes q have logs."""
+    """None of the nodes q has an empty log."""
     return subset(N, lambda n: among(n, q), lambda n: Not(s.log(n, no_view)))
 
 
@@ -366,7 +421,9 @@ def is_farthest(s: State, v: Term, q: Term, *others: Term) -> Formula:
 
 
 def are_majority(s: State, v: Term, q: Term, holders: Term, listed: Term) -> Formula:
-    """The nodes q are a majority of the holders, whichever listed nodes have become holders since.
+    """The nodes q are a majority of the nodes with a copy of the log, even if more nodes have got a copy since.
+
+    `holders` are the nodes known to have a copy, and any of the nodes in `listed` may have been added to them.
 
     Spec: DurabilityDecisions!IsWitnessed.
     """
@@ -374,12 +431,17 @@ def are_majority(s: State, v: Term, q: Term, holders: Term, listed: Term) -> For
 
 
 def are_sure(s: State, v: Term, q: Term, holders: Term, listed: Term) -> Formula:
-    """Each of the holders was in a covered view up to v.  Spec: DurabilityDecisions!SureHolders."""
+    """Each node in `holders` is sure to count in the log's quorums.
+
+    This is so if the node is a founder, or was in a covered view no later than v, under the present list of nodes.
+
+    Spec: DurabilityDecisions!SureHolders.
+    """
     return subset(N, lambda n: among(n, holders), lambda n: exists(V)(lambda x: And(s.sure(x, n), at_most(x, v))))
 
 
 def are_listed(s: State, v: Term, q: Term, holders: Term, listed: Term) -> Formula:
-    """There are holders, and each voter is listed."""
+    """The set `holders` is not empty, and `listed` contains every voter."""
     return And(exists(N)(lambda n: among(n, holders)), subset(N, s.voter, lambda n: among(n, listed)))
 
 
@@ -387,19 +449,30 @@ def are_listed(s: State, v: Term, q: Term, holders: Term, listed: Term) -> Formu
     "Recovery!Vouch", "the logs of q vouch for one that ends in v, with these holders", v=V, q=Q, holders=Q, listed=Q
 )
 def vouch(s: State, v: Term, q: Term, holders: Term, listed: Term) -> Step:
-    """That needs no watermark."""
+    """Record that the logs of the majority q show a log that ends in view v to be recent enough for a restart.
+
+    This check does not need the watermark.
+    """
     guards = (are_intact, is_farthest, are_majority, are_sure, are_listed)
     return Step(guards=[guard(s, v, q, holders, listed) for guard in guards], changes=[put("vouched", v)])
 
 
 def is_vouched(s: State, w: Term, n: Term, v: Term, *others: Term) -> Formula:
-    """Logs have vouched for view v, and no view has been covered since.  Spec: DurabilityDecisions!MayClaim."""
+    """The logs of a majority have shown that view v is recent enough for a restart, and no view was covered since.
+
+    Spec: DurabilityDecisions!MayClaim.
+    """
     return s.vouched(v)
 
 
 @action("Recovery!RestartByLogs", "n restarts in w from a log that others have vouched for", w=V, n=N, v=V, marks=(V,))
 def restart_by_logs(s: State, w: Term, n: Term, v: Term, marks: Set) -> Step:
-    """A watermark that was lost is trusted again, at v. One that is in doubt stays so: then `marks` is empty."""
+    """Restart the group without a trusted watermark, from the log of node n, for which a majority's logs have vouched.
+
+    The log ends in view v, and the new view is w. If the watermark was lost, `marks` contains v, and the watermark is
+    set to v and trusted again. If the watermark is possibly out of date, `marks` is empty, and the watermark stays
+    untrusted.
+    """
     return Step(
         guards=[no_group(s), is_newest(s, w), s.log(n, v), is_vouched(s, w, n, v), subset(V, marks, lambda x: x == v)],
         changes=[*reload(s, w, n), grow("watermark", marks), grow("adopted", marks)],
@@ -411,9 +484,10 @@ def restart_by_logs(s: State, w: Term, n: Term, v: Term, marks: Set) -> Step:
 
 @action("Recovery!Force", "an operator forces a quorum or a recovery, or restores a backup, at n", n=N)
 def force(s: State, n: Term) -> Step:
-    """This ends the era, and is the only action that takes anything out of `shown`. The old logs stay.
+    """End the era, as an operator does by forcing a quorum or a recovery, or by restoring a backup.
 
-    It assumes that the old members have stopped, or show nothing more.
+    This is the only action that gives up updates which clients have seen. The old logs stay. The action assumes that
+    the old members have stopped, or show nothing more to clients.
     """
     ended = ("current", "live", "watermark", "covered", "vouched", "adopted", "shown")
     return Step(guards=[], changes=[become(name, nothing) for name in ended])
@@ -423,7 +497,7 @@ def force(s: State, n: Term) -> Step:
     "Recovery!StartOver", "an era has promised nothing yet, and a group starts in w", w=V, members=(N,), updates=(U,)
 )
 def start_over(s: State, w: Term, members: Set, updates: Set) -> Step:
-    """That is the first start, or a forced one: with any members, and any state."""
+    """Start the group in view w with any members and any state, as at the very first start or a forced one."""
     return Step(guards=[no_group(s), is_newest(s, w), nothing_covered(s)], changes=begin_view(s, w, members, updates))
 
 
@@ -441,7 +515,7 @@ def one_logged(s: State, v: Term, updates: Set) -> Formula:
 
 
 def majority_logged(s: State, v: Term, updates: Set) -> Formula:
-    """A majority of the holders has logged these updates."""
+    """A majority of the nodes with a copy of the log has logged `updates` in the covered view v."""
     return exists(Q, Q)(
         lambda q, holders: And(
             s.covered(v, holders), majority(q, holders), are_confirmed(s, v, lambda n: among(n, q), updates)
@@ -455,7 +529,7 @@ def are_members(s: State, v: Term, holders: Term, q: Term) -> Formula:
 
 
 def are_half(s: State, v: Term, q: Term, holders: Term, listed: Term) -> Formula:
-    """The nodes q are at least half of the holders."""
+    """The nodes q are at least half of the nodes with a copy of the log. A planted bug uses this for `are_majority`."""
     return forall(Q)(lambda later: given(between(holders, later, listed))(half(q, later)))
 
 

@@ -16,19 +16,22 @@ from vsync.modelcheck.proofs.language import Formula
 __all__ = ["EASY", "HARD", "QUICK", "Effort"]
 
 QUICK = ((1, 150_000),)
-"""The seed and the bound of an attempt that only sorts out the easiest questions."""
+"""The random seed and the step limit of one very short attempt, which decides only the easiest questions."""
 EASY = ((1, 1_000_000),)
-"""The seed and the bound of a first attempt, which is enough for nearly all questions."""
+"""The random seed and the step limit of the first attempt, which is enough for nearly all questions."""
 HARD = ((2, 2_000_000), (3, 4_000_000), (4, 4_000_000), (5, 4_000_000), (6, 4_000_000))
-"""The seeds and bounds of further attempts. Another seed helps more often than a higher bound."""
+"""The random seeds and step limits of further attempts. Another seed helps more often than a higher limit."""
 SMALL = 100_000_000
-"""The bound of a search for one small state."""
+"""The step limit for finding a state in which each sort has a fixed, small size."""
 MOST = 2**32 - 1
 """The highest bound that z3 accepts."""
 
 
 class Effort:
-    """The bounds for one question, and the number of steps that z3 has `spent` on it."""
+    """Runs z3 on one question within limits, and counts z3's steps in `spent`.
+
+    `times` multiplies each limit on steps. `timeout_seconds` adds a limit on the time of all calls together.
+    """
 
     def __init__(self, *, times: int = 1, timeout_seconds: float | None = None) -> None:
         self.spent = 0
@@ -47,11 +50,14 @@ class Effort:
         return self._end is not None and time.monotonic() >= self._end
 
     def decide(self, formulas: Sequence[Formula], seed: int, limit: int) -> z3.CheckSatResult:
-        """Returns whether the formulas can be satisfied, by a state of any size."""
+        """Ask z3 whether the formulas can all be true, with sorts of any size, and return sat, unsat or unknown.
+
+        `seed` is z3's random seed, and `limit` bounds its steps.
+        """
         return self._check(formulas, seed, limit)[0]
 
     def model(self, formulas: Sequence[Formula]) -> z3.ModelRef | z3.CheckSatResult:
-        """Returns a model of the formulas, or z3's answer if it finds none."""
+        """Return values that satisfy the formulas (a z3 model), or else z3's answer: unsat or unknown."""
         if self.timed_out:
             return z3.unknown
         found, solver = self._check(formulas, 1, SMALL)

@@ -29,7 +29,7 @@ __all__ = ["Answer", "Kind", "ProofVerdict", "Question", "Report", "check_proof"
 SIZES = (2, 3)
 """The numbers of elements of each sort in the small states that are searched for a counterexample."""
 AT_LEAST = 3
-"""The number of processes in the states that show that an action can be taken."""
+"""The number of processes in the example states which show that an action can be taken."""
 
 
 class ProofVerdict(enum.StrEnum):
@@ -42,10 +42,11 @@ class ProofVerdict(enum.StrEnum):
 
 @attrs.frozen(kw_only=True)
 class Answer:
-    """z3's answer to a question, and the time and the number of z3's steps that it took.
+    """z3's answer to a question, with the time and the number of z3's steps that it took.
 
-    `picture` shows the counterexample, if one was found. `timed_out` means that the time limit left it undecided.
-    `cvc5` is the opinion of the second solver, if it was asked. If it contradicts z3, the verdict is unknown.
+    `picture` shows the counterexample, if one was found. `timed_out` means that the time limit left the question
+    undecided. `cvc5` is the opinion of the second solver, if it was asked. If cvc5 contradicts z3, the verdict is
+    unknown.
     """
 
     question: Question
@@ -67,7 +68,10 @@ class Report:
 
     @property
     def verdict(self) -> ProofVerdict:
-        """Refuted if any answer is; otherwise unknown if any answer is unknown or missing; otherwise holds."""
+        """The verdict on the whole proof.
+
+        It is "refuted" if any answer is refuted, "unknown" if any answer is unknown or missing, and otherwise "holds".
+        """
         found = {answer.verdict for answer in self.answers} | ({ProofVerdict.UNKNOWN} if self.missing else set())
         return next((v for v in (ProofVerdict.REFUTED, ProofVerdict.UNKNOWN) if v in found), ProofVerdict.HOLDS)
 
@@ -94,11 +98,13 @@ def check_proof(
     on_answer: Callable[[Answer], None] = lambda _: None,
     earlier: Sequence[Report] = (),
 ) -> Report:
-    """Asks z3 every question about the proof, one after the other, and returns the answers.
+    """Ask z3 every question about the proof, one after the other, and return the answers.
 
-    `effort` multiplies the bound on z3's work for each question. `timeout_seconds` also bounds the time for each; the
-    verdict then depends on the load of the host. `confirm` asks cvc5 too, which must be installed. The links of a
-    system have one run, so the answer about it is taken from an `earlier` report that has it.
+    `effort` multiplies the limit on z3's steps for each question. `timeout_seconds` also limits the time for each
+    question, which makes the verdict depend on the load of the host. `confirm` asks cvc5 too, which must be installed.
+
+    `earlier` may have the reports of proofs that were checked before. Proofs about the same system share one example
+    run, so an earlier answer about that run is reused.
     """
     runs = {a.question.within: a for report in earlier for a in report.answers if a.question.kind is Kind.VACUITY}
     answers = []
@@ -115,10 +121,11 @@ def check_proof(
 
 @deferred_signals()
 def refute(proof: Proof, bug: str, *, effort: int = 1, timeout_seconds: float | None = None) -> Answer | None:
-    """Returns a smallest counterexample to induction that the planted bug causes, or None if none was found.
+    """Plant a bug in the proof, and return an answer with a minimal counterexample, or None if none was found.
 
-    Only the action with the bug is checked. The counterexample is for the first invariant that a small state breaks.
-    The bounds are those of `check_proof`, for each question and each size of states.
+    `bug` is a key of `proof.planted`. If the bug is in an action, only that action is checked. The counterexample is
+    for the first invariant that fails in a state with few elements. `effort` and `timeout_seconds` are as in
+    `check_proof`, and apply to each question and each size of states.
     """
     mistake = proof.planted[bug]
     proof = proof.with_bug(bug)
@@ -148,7 +155,11 @@ def refute(proof: Proof, bug: str, *, effort: int = 1, timeout_seconds: float | 
 
 @attrs.frozen
 class _Result:
-    """A verdict, with the counterexample; or, if it holds, with the formulas whose (un)satisfiability shows that."""
+    """The verdict on one question, with its evidence.
+
+    If the question is refuted, `picture` may show a counterexample. If the question holds, `formulas` has the query
+    that decided it, so that cvc5 can repeat the query.
+    """
 
     verdict: ProofVerdict
     picture: Picture | None = None
@@ -186,7 +197,11 @@ def _answer(proof: Proof, question: Question, bound: Effort, *, confirm: bool = 
 
 
 def _cases(question: Question, formulas: Sequence[Formula]) -> list[Sequence[Formula]]:
-    """Returns the problems for cvc5. It gets the parts of a claim about an order one by one, which is far faster."""
+    """Return the queries with which cvc5 confirms z3's answer. Normally there is only one, `formulas`.
+
+    A claim that a relation is a strict order is split into its conjuncts, because cvc5 proves these far faster one by
+    one.
+    """
     if not (question.invariant and question.invariant.order and z3.is_and(question.claim)):
         return [formulas]
     *assumed, _negated_claim = formulas
@@ -194,9 +209,10 @@ def _cases(question: Question, formulas: Sequence[Formula]) -> list[Sequence[For
 
 
 def _proved(proof: Proof, question: Question, bound: Effort) -> _Result:
-    """Returns whether the claim follows from the assumptions, and a small counterexample if there is one.
+    """Try to prove a question's claim, and return the verdict, with a small counterexample if one is found.
 
-    The smallest states are searched before the hard attempts, which would be useless if there is a counterexample.
+    After z3's first attempt, we search the smallest states for a counterexample, and only then make the expensive
+    attempts. Those would be useless if there is a counterexample.
     """
     smallest, *larger = _sizes(proof)
     for attempts, states in ((EASY, [smallest]), (HARD, larger)):
@@ -210,7 +226,7 @@ def _proved(proof: Proof, question: Question, bound: Effort) -> _Result:
 
 
 def _calculated(question: Question, bound: Effort) -> _Result:
-    """Returns whether a lemma of arithmetic holds, and otherwise numbers for which it is false."""
+    """Try to prove a lemma of arithmetic, and return the verdict. A refutation shows numbers that violate the lemma."""
     found, formulas = _decide(question, bound, (*EASY, *HARD))
     if found == z3.unsat:
         return _Result(ProofVerdict.HOLDS, formulas=formulas)
@@ -222,7 +238,13 @@ def _calculated(question: Question, bound: Effort) -> _Result:
 
 
 def _taken(proof: Proof, question: Question, bound: Effort) -> _Result:
-    """Returns whether the run is possible; or whether an action is, in a small state with at least three processes."""
+    """Answer a question of vacuity, by searching for an example with few elements.
+
+    The verdict is "holds" if one exists.
+
+    The question is either whether the proof's example run is possible, or whether one action can be taken in a state
+    with at least three processes.
+    """
     found: list[z3.ModelRef | z3.CheckSatResult] = []
     others = len(proof.sorts) - 1
     for sizes in [proof.run_sizes] if question.action is None else [(AT_LEAST, *[size] * others) for size in SIZES]:
@@ -236,9 +258,10 @@ def _taken(proof: Proof, question: Question, bound: Effort) -> _Result:
 def _decide(
     question: Question, bound: Effort, attempts: Sequence[tuple[int, int]]
 ) -> tuple[z3.CheckSatResult, Sequence[Formula]]:
-    """Returns whether there is a counterexample of any size, and the formulas that decided it.
+    """Ask z3 for a counterexample of any size, and return its answer with the formulas that it was given.
 
-    Each attempt begins with few assumptions. If they admit a counterexample, more are tried.
+    The answer unsat means that the claim is proved. Each attempt, a pair of a seed and a step limit, begins with few
+    assumptions because that is faster. More assumptions are added if those do not prove the claim.
     """
     selections = [*question.reduced, question.assumed]
     for seed, limit in attempts:
@@ -256,7 +279,10 @@ def _decide(
 
 
 def _shrunk(proof: Proof, question: Question, sizes: Sequence[int], picture: Picture, bound: Effort) -> Picture:
-    """Returns a counterexample from which no element can be removed, given one and the sizes of its sorts."""
+    """Shrink the counterexample `picture` by making each sort smaller for as long as a counterexample exists.
+
+    `sizes` gives the number of elements of each sort in `picture`.
+    """
     sizes = list(sizes)
     for i in range(len(sizes)):
         while sizes[i] > 1:
@@ -269,7 +295,7 @@ def _shrunk(proof: Proof, question: Question, sizes: Sequence[int], picture: Pic
 
 
 def _within(proof: Proof, question: Question, sizes: Sequence[int], bound: Effort) -> Picture | None:
-    """Returns a counterexample in which the sorts have these sizes, if there is one."""
+    """Return a counterexample in which the sorts have the given sizes, or None if z3 finds none within its limits."""
     if bound.timed_out:
         return None
     model = bound.model(_spelled_out(proof, [*question.assumed, Not(question.claim)], question, sizes))
@@ -280,7 +306,7 @@ def _within(proof: Proof, question: Question, sizes: Sequence[int], bound: Effor
 
 
 def _spelled_out(proof: Proof, formulas: Sequence[Formula], question: Question, sizes: Sequence[int]) -> list[Formula]:
-    """Returns the formulas without quantifiers, for sorts of these sizes."""
+    """Rewrite the formulas for sorts of the given sizes, by expanding each quantifier over all elements."""
     small = small_sorts(tuple(proof.sorts), tuple(sizes))
     parameters = list(question.action.arguments().values()) if question.action else question.constants
     values = [value for function in proof.functions for value in small.values(function)]
@@ -289,5 +315,8 @@ def _spelled_out(proof: Proof, formulas: Sequence[Formula], question: Question, 
 
 
 def _sizes(proof: Proof) -> Iterator[Sequence[int]]:
-    """Yields the sizes of the sorts in small states, the smallest first."""
+    """Yield the sizes with which to search for a counterexample, smallest first.
+
+    Each item has one size for each sort.
+    """
     yield from proof.small or ([size] * len(proof.sorts) for size in SIZES)

@@ -1,17 +1,17 @@
 """The language of the proofs: sorts, relations, actions with guards and changes, and invariants.
 
-A proof describes a transition system whose state is a set of relations over sorts of any size. An action has
-parameters, guards that must all hold, and changes of relations; other relations stay as they are. It can be taken for
-any values of its parameters that satisfy the guards. A parameter may also be a set.
+A proof describes a transition system whose state is a set of relations over sorts (types of elements) of any size. An
+action has parameters, guards (preconditions), and changes of relations. The action can be taken for any values of its
+parameters that satisfy all guards. Relations without a change stay as they are. A parameter may also be a set.
 
     @action("Flush!Crash", "p stops, at any point", p=PROCESS)
     def crash(s: State, p: Term) -> Step:
         return Step(guards=[Not(s.crashed(p))], changes=[put("crashed", p)])
 
-Formulas are those of z3. A `State` has the current relations by name. After a step, changed relations are formulas over
-the relations before it, so no second copy of the relations is needed.
+Formulas are z3 expressions. A `State` gives the current relations by name. After a step, each changed relation is a
+formula over the relations before the step, so no second copy of the relations is needed.
 
-A proof may assume formulas that an earlier proof establishes (`Assumption`), which makes it a link of a chain.
+A proof may assume formulas that an earlier proof establishes (see `Assumption`). The proofs thus form a chain.
 """
 
 import inspect
@@ -55,18 +55,18 @@ __all__ = [
 ]
 
 Formula = Any
-"""A formula of z3, which has no type annotations."""
+"""A Boolean expression of z3. It is `Any` because z3 has no type annotations."""
 Term = Any
 """A term of z3: a variable or a constant of some sort."""
 
 
 @attrs.frozen
 class Sort:
-    """A set of elements of any size, about which only the axioms are known."""
+    """A type of elements, such as processes or views. A proof knows only the axioms about it, and not its size."""
 
     name: str
     letter: str
-    """The first letter of the names of its elements in counterexamples."""
+    """The prefix of the elements' names in counterexamples. With "p", the elements are p1, p2 and so on."""
 
     @property
     def z3(self) -> Any:
@@ -80,13 +80,14 @@ class Sort:
 
 @attrs.frozen
 class Relation:
-    """A relation between elements of sorts.
+    """A relation between elements, such as "process p has installed view v". `sorts` gives the type of each argument.
 
-    It is a variable of the state, or `rigid`: it never changes, and only the axioms about it are known. A `ghost` is a
-    variable that only the proof uses: no guard, and no change of another kind of variable, depends on it.
+    By default, a relation is a variable of the state. A `rigid` relation never changes, and a proof knows only the
+    axioms about it. A `ghost` is a variable that only records history for the proof. No guard may depend on a ghost,
+    and neither may the change of an ordinary variable.
 
-    A `sparse` variable holds for few of the possible tuples. Its TLA+ text quantifies over those that it has, and not
-    over all elements of its sorts, which model checkers would have to try one by one.
+    Set `sparse` if a variable holds for few of the possible tuples. The generated TLA+ then quantifies over the tuples
+    in the relation. Otherwise a model checker would have to try all combinations of elements one by one.
     """
 
     name: str
@@ -104,7 +105,7 @@ class Relation:
 
 @attrs.frozen
 class Function:
-    """A function that never changes, and about which only the axioms are known."""
+    """A function from elements to an element. It never changes, and a proof knows only the axioms about it."""
 
     name: str
     sorts: tuple[Sort, ...]
@@ -133,9 +134,10 @@ class Constant:
 
 @attrs.frozen
 class Change:
-    """The change of a relation: after the step, it holds for the elements for which `holds` is true.
+    """The new value that a step gives to one relation.
 
-    With `grows`, it also keeps the elements for which it held before.
+    `holds` takes a tuple of elements, and returns the condition under which the tuple is in the relation after the
+    step. If `grows` is true, the relation also keeps all tuples that it had before.
     """
 
     relation: str
@@ -144,7 +146,7 @@ class Change:
 
 
 def put(relation: str, *elements: Term) -> Change:
-    """Returns the change that adds these elements to the relation."""
+    """Return the change that adds one tuple, made of `elements`, to a relation."""
     variables = [f"x{i}" for i in range(len(elements))]
 
     def holds(*others: Term) -> Formula:
@@ -157,40 +159,44 @@ def put(relation: str, *elements: Term) -> Change:
 
 
 def grow(relation: str, holds: Callable[..., Formula]) -> Change:
-    """Returns the change that adds all elements for which `holds` is true to the relation."""
+    """Return the change that adds to a relation every tuple for which the condition `holds` is true."""
     return Change(relation, holds, grows=True)
 
 
 def become(relation: str, holds: Callable[..., Formula]) -> Change:
-    """Returns the change after which the relation holds exactly for the elements for which `holds` is true."""
+    """Return the change that replaces a relation with the set of tuples for which the condition `holds` is true."""
     return Change(relation, holds, grows=False)
 
 
 @attrs.frozen
 class Definition:
-    """A name for a formula that the changes of a step use. It keeps the quantifiers of the formula out of them."""
+    """A named auxiliary predicate, which the changes of a step can use in place of its formula.
+
+    The changes then contain only the name, and not the quantifiers of the formula.
+    """
 
     name: str
     sorts: tuple[Sort, ...]
     holds: Callable[..., Formula]
 
     def __call__(self, *elements: Term) -> Formula:
-        """Returns the formula for these elements, by its name."""
+        """Apply the predicate to `elements`, using only its name and without expanding its formula."""
         return z3.Function(self.name, *(sort.z3 for sort in self.sorts), z3.BoolSort())(*elements)
 
     @property
     def formula(self) -> Formula:
-        """The formula that gives the name its meaning."""
+        """The formula that defines the predicate: for all elements, the name is equivalent to `holds`."""
         elements = [sort.variable(f"{sort.letter}!{next(_fresh[-1])}") for sort in self.sorts]
         return z3.ForAll(elements, self(*elements) == self.holds(*elements))
 
 
 @attrs.frozen
 class Step:
-    """One step, for given values of the parameters of its action.
+    """The guards (preconditions) and the changes of an action, for given values of its parameters.
 
-    `therefore` has facts that follow from the guards and the invariants. They are proved once, and then used. Each of
-    the `definitions` may use those before it.
+    `therefore` lists facts that follow from the guards and the invariants. Each fact is proved once, and then helps to
+    prove that the step preserves the invariants. `definitions` lists the auxiliary predicates that the changes use. A
+    definition may refer to earlier ones.
     """
 
     guards: Sequence[Formula]
@@ -204,7 +210,7 @@ class Step:
 
 
 class State:
-    """The relations of a system, in one state."""
+    """One state of a transition system, with each relation as an attribute: `s.crashed(p)` is a formula."""
 
     def __init__(self, holding: Mapping[str, Callable[..., Formula]]) -> None:
         self._holding = holding
@@ -228,9 +234,13 @@ class State:
 
 @attrs.frozen
 class Action:
-    """An action: its name in the specification, a description, its parameters, and its step.
+    """An action of a transition system.
 
-    A parameter with a tuple of sorts is a set of tuples of such elements, or of single elements for one sort.
+    `name` is its name in the specification, such as "Flush!Crash", and `sentence` describes it. `step` takes a state
+    and the values of the parameters, and returns a `Step`.
+
+    `parameters` gives the sort of each parameter. A tuple of sorts declares a set: `(P,)` is a set of processes, and
+    `(P, V)` is a set of pairs.
     """
 
     name: str
@@ -240,11 +250,13 @@ class Action:
 
     @property
     def operator(self) -> str:
-        """The name without that of the module."""
+        """The name of the action without its TLA+ module, such as "Crash" for "Flush!Crash"."""
         return self.name.rpartition("!")[2]
 
     def arguments(self) -> dict[str, Any]:
-        """Returns a z3 constant (of a set: a relation) for each parameter."""
+        """Return an arbitrary z3 value for each parameter, by name: a constant for an element, and a relation for a
+        set.
+        """
         return {
             name: sort.variable(name)
             if isinstance(sort, Sort)
@@ -254,17 +266,19 @@ class Action:
 
 
 def action(name: str, sentence: str, **parameters: Sort | tuple[Sort, ...]) -> Callable[[Callable[..., Step]], Action]:
-    """Makes an action from a function that returns its step, given the state and the parameters."""
+    """Return a decorator that makes an `Action` from a function, which maps a state and the parameters to a `Step`."""
     return lambda step: Action(name, sentence, parameters, step)
 
 
 @attrs.frozen
 class Least:
-    """An instance of the theorem that a finite, nonempty, partially ordered set has a minimal element.
+    """Lets a lemma use the theorem that a finite, nonempty, partially ordered set has a minimal element.
 
-    First-order logic cannot say that a sort is finite, so a lemma names the set and the order that it needs. A finite
-    run uses only finitely many elements of each sort, so this excludes no run. `among` gets the state, the
-    `parameters` and an element; `less` gets the state and two elements.
+    First-order logic cannot say that a sort is finite, so the solver cannot derive this theorem. The lemma therefore
+    names the set and the order that it needs. Assuming the theorem excludes no run, because a finite run uses only
+    finitely many elements of each sort.
+
+    `among(state, *parameters, x)` says that x is in the set. `less(state, x, y)` says that x comes before y.
     """
 
     sort: Sort
@@ -273,7 +287,10 @@ class Least:
     less: Callable[..., Formula]
 
     def formula(self, s: State) -> Formula:
-        """Returns the instance. That `less` is a strict order is its premise, so it holds whatever `less` is."""
+        """Return the formula "if `less` is a strict order and the set is not empty, the set has a minimal element".
+
+        Because of its first premise, the formula is true whatever `less` is.
+        """
         sort, less = self.sort, self.less
         values = [each.variable(f"{each.letter}!{next(_fresh[-1])}") for each in self.parameters]
 
@@ -292,10 +309,12 @@ class Least:
 
 @attrs.frozen
 class Acyclic:
-    """The formula that a set, unless it is empty, has an element to which none of its elements has an edge.
+    """The claim that a finite directed graph has no cycle.
 
-    That holds if a strict order contains the edges, by the same theorem as `Least`. `among` gets the state and an
-    element; `edge` gets the state and two elements.
+    The formula says that the set of vertices is empty, or has a vertex without an incoming edge. By the theorem in
+    `Least`, this is true if some strict order contains all edges.
+
+    `among(state, x)` says that x is a vertex. `edge(state, a, b)` says that there is an edge from a to b.
     """
 
     sort: Sort
@@ -303,7 +322,7 @@ class Acyclic:
     edge: Callable[..., Formula]
 
     def __call__(self, s: State) -> Formula:
-        """Returns the formula."""
+        """Return the formula that the graph in state `s` is empty, or has a vertex without an incoming edge."""
         return given(exists(self.sort)(lambda x: self.among(s, x)))(
             exists(self.sort)(
                 lambda b: And(
@@ -313,7 +332,10 @@ class Acyclic:
         )
 
     def contained_in(self, s: State, less: Callable[..., Formula]) -> Formula:
-        """Returns a conjunction of three: on the set, `less` is irreflexive, transitive and has the edges."""
+        """Return the formula that `less` is a strict order on the vertices, and contains all edges.
+
+        It is a conjunction of three parts: irreflexivity, transitivity, and the claim about the edges.
+        """
         sort = self.sort
 
         def among(*elements: Term) -> Formula:
@@ -332,9 +354,13 @@ class Acyclic:
 class Invariant:
     """A property of every reachable state, as a sentence and as a formula.
 
-    `because` names the invariants from which it follows, and `also` those that only some actions need. z3 tries
-    `because` first, then `also`, and then all invariants. A lemma or a guarantee may use `least`. If its formula
-    is `Acyclic`, it may name an `order`; the solver is then asked whether that is a strict order with all the edges.
+    `because` and `also` are hints that speed up the solver. `because` names the invariants from which this one follows,
+    and `also` names further invariants that only some actions need. z3 first assumes only `because`, then adds `also`,
+    and finally assumes all invariants.
+
+    A lemma or a guarantee may set `least`, to assume that a certain set has a minimal element. If the formula is an
+    `Acyclic`, `order` may give a relation as a witness. The solver then proves that this relation is a strict order
+    that contains all edges of the graph.
     """
 
     name: str
@@ -361,11 +387,14 @@ class Arithmetic:
 
 @attrs.frozen(eq=False)
 class Assumption:
-    """A formula that a proof takes for granted in every state, and the earlier proof `by` which it holds.
+    """A formula that one proof assumes in every state, because an earlier proof has established it.
 
-    If that proof is about another system, the formula may only be about rigid relations, and `reading` defines these
-    in terms of a state of the other system. What it does not define has the same name there. `sorts` has the sorts
-    that have another name there.
+    `by` is the earlier proof.
+
+    If the earlier proof is about another transition system, the formula may mention only rigid (unchanging) relations.
+    `reading` then takes a state of the other system, and defines these relations in its terms. A relation that
+    `reading` does not define has the same name in both systems. `sorts` maps each sort that is named differently to its
+    counterpart in the other system.
     """
 
     invariant: Invariant
@@ -383,16 +412,21 @@ class Assumption:
 class Proof:
     """A transition system, its inductive invariants, and the guarantees that they imply.
 
-    `lemmas` follow from the invariants and earlier lemmas, so they need not be checked for each action.
+    `axioms` are facts about the rigid (unchanging) relations, each named by a sentence. `initially` gives the initial
+    value of each relation that does not begin empty. `lemmas` follow from the invariants and from earlier lemmas, so
+    they need not be checked for each action.
 
-    `axioms` are facts about rigid relations, named by a sentence. `initially` has the initial value of each relation
-    that is not empty at first. `planted` has variants that must fail, by name: each replaces an action, or leaves out
-    the axiom or assumption that it names. `small` has the sizes of the sorts in small states, if two and three of each
-    are unsuitable.
+    `planted` has the planted bugs, by name, each of which must make the proof fail. A bug is either a wrong version of
+    an action, or the name of an axiom or assumption to leave out.
 
-    `run` lists the actions of a run from the initial state, which shows that all of them are reachable; `run_sizes` has
-    the sizes of the sorts for it. If the proof is about a projection of a larger system
-    (`vsync.modelcheck.proofs.chain`), that is `system`, and has the run.
+    `small` lists the sizes of the sorts with which to search for counterexamples. By default, each sort gets two
+    elements, and then three.
+
+    `run` lists the actions of an example run from the initial state, which shows that all actions are reachable.
+    `run_sizes` gives the sizes of the sorts for that run.
+
+    If the proof uses only a part of a larger system (see `vsync.modelcheck.proofs.chain`), `system` is that larger
+    system, and the example run is defined there.
     """
 
     name: str
@@ -400,9 +434,12 @@ class Proof:
     proves: str
     abstracts: str
     conditions: Sequence[str] = ()
-    """What its actions take for granted of the layers below and of the environment. No proof establishes that."""
+    """What the actions assume about the layers below and about the environment.
+
+    No proof establishes these conditions.
+    """
     module: str
-    """The name of its TLA+ module, without the prefix PR."""
+    """The name of the generated TLA+ module, without the prefix PR."""
     sorts: Sequence[Sort]
     relations: Sequence[Relation]
     functions: Sequence[Function] = ()
@@ -420,7 +457,7 @@ class Proof:
     run: Sequence[str] = ()
     run_sizes: tuple[int, ...] = ()
     run_reaches: Callable[[State], Formula] | None = None
-    """What must be true when the run ends. It may not be about ghosts."""
+    """A condition that must be true at the end of the example run. It may not mention ghost relations."""
     system: "Proof | None" = None
 
     @property
@@ -439,7 +476,7 @@ class Proof:
         return State({**rigid, **at_first, **self.initially})
 
     def with_bug(self, bug: str) -> "Proof":
-        """Returns the variant with this planted bug."""
+        """Return a copy of this proof that contains the planted bug with the given name."""
         mistake = self.planted[bug]
         if isinstance(mistake, str):
             kept = {name: axiom for name, axiom in self.axioms.items() if name != mistake}
@@ -455,17 +492,23 @@ def _nothing(*elements: Term) -> Formula:
 
 
 def forall(*sorts: Sort) -> Callable[[Callable[..., Formula]], Formula]:
-    """Returns a quantifier for a function of elements of these sorts: its formula holds for all of them."""
+    """Return a universal quantifier over the given sorts.
+
+    For example, `forall(P)(lambda p: s.crashed(p))` is the formula that all processes have crashed.
+    """
     return lambda of: _quantified(z3.ForAll, sorts, of)
 
 
 def exists(*sorts: Sort) -> Callable[[Callable[..., Formula]], Formula]:
-    """Returns a quantifier for a function of elements of these sorts: its formula holds for some of them."""
+    """Return an existential quantifier over the given sorts.
+
+    For example, `exists(P)(lambda p: s.crashed(p))` is the formula that some process has crashed.
+    """
     return lambda of: _quantified(z3.Exists, sorts, of)
 
 
 def given(*premises: Formula) -> Callable[..., Formula]:
-    """Returns a function of conclusions: its formula says that all of them hold if all premises do."""
+    """Build an implication in two calls: `given(a, b)(c, d)` is the formula "if a and b, then c and d"."""
     return lambda *conclusions: z3.Implies(_all(premises), _all(conclusions))
 
 
@@ -474,7 +517,7 @@ def _all(formulas: Sequence[Formula]) -> Formula:
 
 
 def symbols(formula: Formula) -> frozenset[str]:
-    """Returns the words of a formula, among them the names of all its relations, functions and constants."""
+    """Return the tokens in the text of a formula, which include the names of its relations, functions and constants."""
     return frozenset(re.findall(r"[^\s()]+", formula.sexpr()))
 
 
@@ -485,7 +528,7 @@ def _quantified(quantifier: Callable[..., Formula], sorts: Sequence[Sort], of: C
 
 
 _fresh = [itertools.count()]
-"""Numbers that make variables unique, as z3 would confuse equal names in nested formulas."""
+"""The counter that makes the names of bound variables unique. z3 would confuse equal names in nested formulas."""
 
 
 def total_order(sort: Sort, before: Relation) -> Formula:

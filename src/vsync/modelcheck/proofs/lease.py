@@ -1,28 +1,31 @@
-"""Proves that no site holds a lease once a view without it is committed.
+"""Proves that no site holds a lease once a view without that site is committed.
 
-That holds for any number of sites and views, any choice of voters, any length of the lease and any bound on the drift
-of clocks, with sites that join, crash and testify.
+This holds for any number of sites and views, any choice of voters, any length of the lease and any bound on the drift
+of clocks. Sites may join and crash. A crashed site may also vote as a *witness*, after its node has restarted.
 
-Time. Each tick chooses new rates for the clocks, so the deadlines of different sites have no fixed order. The proof
+The *asker* is the site that requests a lease. A *grantor* answers with a *grant*, and makes a *promise* not to vote for
+the asker's exclusion for some time.
+
+**Time.** Each tick chooses new rates for the clocks, so the deadlines of different sites have no fixed order. The proof
 therefore has no deadlines, but *moments*. A moment is one of the next `LeaseTime` units of time on the clock of one
 asker. A grant or a lease is the set of moments that it covers: a lease with two units left covers the next two. When a
-moment passes, it is removed from all relations, and its name then stands for a new moment at the far end.
+moment passes, it is removed from all relations, and its name is reused for a new moment at the far end.
 
-A promise runs on another clock. It *outlasts* a moment that is `left` units ahead if `promise >= (1 + Drift) * left`.
-The actions use three facts about that inequality, which the solver proves for all integers (`ARITHMETIC`). A new
+A promise runs on the grantor's clock. It *outlasts* a moment that is `left` units ahead if `promise >= (1 + Drift) *
+left`. The actions use three facts about that inequality, which the solver proves for all integers (`ARITHMETIC`). A new
 promise outlasts every moment. A tick preserves the inequality. And a promise that has ended outlasts no moment.
 
-The argument. Suppose that a majority of view k has granted a moment to site A, which still runs.
+**The argument.** Suppose that a majority of view k has granted a moment to site A, which still runs.
 
 1. If k is the latest view, every majority that could exclude A contains one of these grantors. The grantor had not
    voted when it granted, and its promise outlasts the moment, so it has not voted against A (`GrantorKeepsAsker`).
 2. If later views exist, a majority of view k has voted, and grants nothing more in that view. So some grantor had
    granted the moment before the next view was committed. Each site that has installed the latest view did so later
-   still, and the promise that it made then outlasts the moment. So nobody has proposed to exclude A
+   still, and the promise that it made on installing outlasts the moment. So nobody has proposed to exclude A
    (`OldLeaseIsRespected`). A witness may lack that promise, but it only accepts what a running site has proposed.
 
-A slow site may still grant in view k after the next view was committed, and so complete a majority. That is why the
-second invariant is about each majority that has granted the moment *or still could*.
+A slow site may still grant in view k after the next view was committed, and so complete a majority. For this reason,
+`OldLeaseIsRespected` is about each majority that has granted the moment *or still could*.
 
 Spec: `spec/node/Lease.tla`, `spec/checks/proofs/PRLease.tla`. Paper: Gray and Cheriton, *Leases*, 1989.
 """
@@ -60,7 +63,11 @@ LEASE_TIME, DRIFT = Ints("LeaseTime Drift")
 
 
 def arithmetic(*, fastest_rate: Term, promise_time: Term) -> tuple[Arithmetic, ...]:
-    """Returns the three facts about promises, given the greatest element of `Rates`, and `PromiseTime`."""
+    """Return the three lemmas about integers which show that a grantor's promise lasts as long as the lease.
+
+    `fastest_rate` is the highest rate of a clock (the greatest element of `Rates` in the specification). `promise_time`
+    is the duration of a new promise (`PromiseTime`).
+    """
     promise, left, grantor_rate, asker_rate = Ints("promise left grantor_rate asker_rate")
 
     def outlasts(promise: Term, left: Term) -> Formula:
@@ -99,12 +106,16 @@ ARITHMETIC = arithmetic(fastest_rate=1 + DRIFT, promise_time=LEASE_TIME * (1 + D
 
 
 def grants_no_more(s: State, p: Term, k: Term) -> Formula:
-    """p will never grant in view k again, because it has voted there or has moved on."""
+    """Site p will never grant a lease in view k again, because p has voted in that view or is in a later one."""
     return Or(s.beyond(p, k), And(s.installed(p, k), s.voted(p)))
 
 
 def may_give_lease(s: State, q: Term, k: Term, m: Term) -> Formula:
-    """q is a majority of the asker's view k, and each of its sites has granted the moment or still could."""
+    """The sites q have given a lease for moment m in view k, or may still give one.
+
+    This means that the site asking for m is in view k, and that q is a majority of k. In addition, each site of q has
+    granted the moment or can still grant in view k.
+    """
     return And(
         member(asker(m), k),
         majority(q, k),
@@ -113,7 +124,11 @@ def may_give_lease(s: State, q: Term, k: Term, m: Term) -> Formula:
 
 
 def is_respected(s: State, m: Term, last: Term) -> Formula:
-    """The asker is in the view `last`, where nobody has voted against it, or can propose that before m has passed."""
+    """The site that asks for a lease for moment m cannot be excluded from the view `last` before m has passed.
+
+    The asker is in that view, no site there has voted against the asker, and the promise of each running site outlasts
+    m.
+    """
     return And(
         member(asker(m), last),
         forall(P)(lambda p: given(s.installed(p, last))(Not(s.voted_out(p, asker(m))))),

@@ -1,8 +1,12 @@
-"""The relations, actions and planted mistakes for the proof of the lease.
+"""The relations, actions and planted bugs for the proof of the lease.
 
-`lease` describes what is proved, and how *moments* stand for time. The members of each view are fixed in advance, and
-the relation `latest` says how many of these views have been committed. That excludes no run, because a committed view
-never changes.
+`lease` describes what is proved, and defines *asker*, *promise* and *moment*. The members of each view are fixed in
+advance, and the relation `latest` says how many of these views have been committed. This excludes no run, because a
+committed view never changes.
+
+In the formulas, p is a site, a is an asker, k is a view, m is a moment, and q is a set of sites. A guard has all
+parameters of its action, even those that it does not use, so that a planted bug can remove it (see
+`vsync.modelcheck.proofs.chain.replacing`).
 
 Spec: `spec/node/Lease.tla`, `spec/checks/proofs/PRLease.tla`.
 """
@@ -38,7 +42,10 @@ Q = Sort("Quorum", "q")
 """Sets of sites."""
 
 Subset = Callable[[Term], Formula]
-"""A parameter of an action that is a set. It returns the formula that an element is in the set."""
+"""A set that is a parameter of an action.
+
+Called with an element, it returns the formula that the element is in the set.
+"""
 
 ASKER = Function("asker", (M,), P, "the site on whose clock the moment is")
 asker = ASKER.z3
@@ -71,7 +78,7 @@ RELATIONS = (
 
 
 def in_view(s: State, p: Term, a: Term, k: Term, span: Subset) -> Formula:
-    """p is in the view of the request.  Spec: InView."""
+    """The grantor p is in view k, in which the lease was requested.  Spec: InView."""
     return s.installed(p, k)
 
 
@@ -101,12 +108,20 @@ def grant(s: State, p: Term, a: Term, k: Term, span: Subset) -> Step:
 
 
 def was_granted(s: State, a: Term, k: Term, p: Term, span: Subset, q: Term, gained: Subset) -> Formula:
-    """The asker counts only the moments that the grant covered when it was sent.  Spec: Lasts."""
+    """In view k, site p has granted each moment in `span`.
+
+    So the asker counts only the moments that the grant covered when it was sent.
+
+    Spec: Lasts.
+    """
     return forall(M)(lambda m: given(span(m))(s.granted(p, k, m)))
 
 
 def is_quorum(s: State, a: Term, k: Term, p: Term, span: Subset, q: Term, gained: Subset) -> Formula:
-    """The lease grows only by the grants of a majority of the voters.  Spec: IsQuorum."""
+    """If the lease gains any moment, the granting sites q include a majority of the voters of view k.
+
+    Spec: IsQuorum.
+    """
     return forall(M)(lambda m: given(gained(m))(majority(q, k)))
 
 
@@ -134,7 +149,10 @@ def receive_grant(s: State, a: Term, k: Term, p: Term, span: Subset, q: Term, ga
 
 
 def has_ended(s: State, p: Term, a: Term) -> Formula:
-    """The asker has really crashed.  Spec: KnownEnded, with the assumption HonestRefusals."""
+    """The site a, which asked for a lease, has really crashed.
+
+    Spec: KnownEnded, with the assumption HonestRefusals.
+    """
     return Not(s.running(a))
 
 
@@ -164,7 +182,7 @@ def tick(s: State, passed: Subset) -> Step:
 
 
 def enters(s: State, p: Term, k: Term) -> list[Change]:
-    """The changes when k becomes the view of p, unless it is already."""
+    """Return the changes that make k the current view of site p. They have no effect if k already is."""
     return [
         become("installed", lambda x, j: Or(And(x == p, j == k), And(x != p, s.installed(x, j)))),
         grow("beyond", lambda x, j: And(x == p, before(j, k))),
@@ -192,12 +210,15 @@ def install(s: State, p: Term, k: Term) -> Step:
 
 
 def has_waited(s: State, p: Term, k: Term, out: Subset) -> Formula:
-    """The promises of p to the sites in `out` have ended, so they outlast no moment.  Spec: MayExclude."""
+    """Site p may vote to exclude the sites in `out`, because its promises not to exclude them have ended.
+
+    Spec: MayExclude.
+    """
     return forall(M)(lambda m: given(out(asker(m)))(Not(s.outlasts(p, m))))
 
 
 def was_proposed(s: State, p: Term, k: Term, out: Subset) -> Formula:
-    """Each site in `out` is excluded by a proposal that some site has accepted in view k.  Spec: Proposals."""
+    """Each site in `out` is excluded by a proposal that some site has already accepted in view k.  Spec: Proposals."""
     return forall(P)(lambda a: given(out(a))(exists(P)(lambda x: And(s.installed(x, k), s.voted_out(x, a)))))
 
 
@@ -295,4 +316,7 @@ MISTAKES = {
         install, "p keeps its promises, but makes no new ones", lambda s, p, k: become("outlasts", s.outlasts)
     ),
 }
-"""The planted bugs of `MCLease_Bugs` that violate `ExclusionInv`, except the two that concern `lease.ARITHMETIC`."""
+"""The planted bugs of `MCLease_Bugs` that violate `ExclusionInv`.
+
+Two more such bugs concern the lemmas in `lease.ARITHMETIC`, and are not listed here.
+"""

@@ -15,7 +15,7 @@ __all__ = ["Picture", "draw", "draw_numbers"]
 
 @attrs.frozen(kw_only=True)
 class Picture:
-    """A state, an action taken in it, and the invariant that does not hold afterwards.
+    """A readable counterexample: a state, an action taken in it, and the invariant that is false afterwards.
 
     Elements are named p1, p2 and so on. A relation is shown as the tuples for which it holds, and a function as its
     arguments with their values.
@@ -49,7 +49,7 @@ def draw(
     action: Action | None,
     invariant: Invariant | None,
 ) -> Picture:
-    """Returns the picture of a z3 model with finite sorts."""
+    """Return a readable description of the counterexample that z3 has found in `model`, whose sorts are finite."""
     assert invariant is not None, "a counterexample breaks something"
     looked = _ModelReader(proof, model, small)
     holds = {r.name: looked.tuples(r.sorts, getattr(before, r.name)) for r in proof.relations}
@@ -108,7 +108,9 @@ class _ModelReader:
             self._names[sort.name] = {self._value(e): f"{sort.letter}{i + 1}" for i, e in enumerate(universe)}
 
     def _in_order(self, proof: Proof, sort: Sort, universe: list[Term]) -> list[Term]:
-        """Sorts the elements, if the sort has an order."""
+        """Return the elements in the order of the sort's "before" relation, or unchanged if the sort has no such
+        relation.
+        """
         order = next(
             (r.z3 for r in proof.relations if r.rigid and r.name.endswith("before") and r.sorts == (sort, sort)), None
         )
@@ -120,7 +122,9 @@ class _ModelReader:
         return list(self._names[sort.name].values())
 
     def tuples(self, sorts: Sequence[Sort], holds: Any) -> list[tuple[str, ...]]:
-        """Returns the names of the tuples for which a relation holds."""
+        """Return the tuples for which the relation `holds` is true, with each element given by its name, such as
+        "p1".
+        """
         return [
             tuple(self._names[sort.name][self._value(e)] for sort, e in zip(sorts, elements, strict=True))
             for elements in itertools.product(*(self._elements[sort.name] for sort in sorts))
@@ -128,7 +132,10 @@ class _ModelReader:
         ]
 
     def graph(self, function: Function) -> list[tuple[str, ...]]:
-        """Returns the names of the arguments of a function, each with that of its value."""
+        """Return the table of a function.
+
+        Each row has the names of the arguments, followed by the name of the result.
+        """
         return self.tuples((*function.sorts, function.result), lambda *each: function.z3(*each[:-1]) == each[-1])
 
     def arguments(self, action: Action) -> dict[str, str]:

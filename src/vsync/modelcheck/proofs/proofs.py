@@ -1,4 +1,4 @@
-"""The links of the chain of proofs, by name. Each assumes only what earlier ones prove.
+"""Lists all proofs in order, with what they trust and leave out. Each assumes only what earlier ones prove.
 
 Spec: `spec/checks/proofs/Theorems.tla`, `spec/checks/proofs/PR*.tla`.
 """
@@ -29,16 +29,23 @@ PROOFS: dict[str, Proof] = {
 }
 
 MULTICASTS = without_ghosts(SYSTEM)
-"""The system of which the links from `flush` to `service` are projections, as TLC compares it with `Gbcast`."""
+"""The whole transition system of the proofs from `flush` to `service`, without its ghost relations.
+
+TLC compares this system with the specification `Gbcast`.
+"""
 GROUPS = without_ghosts(groups.SYSTEM)
-"""The same for the links from `informed` to `failure_order`, and `Groups`."""
+"""The whole transition system of the proofs from `informed` to `failure_order`, without its ghost relations.
+
+TLC compares this system with the specification `Groups`.
+"""
 
 
 def stored_system(proof: Proof) -> Proof:
-    """Returns the system whose module stands for a proof in `spec/checks/proofs`.
+    """Return the transition system whose TLA+ module is stored in `spec/checks/proofs` for a proof.
 
-    A projection has no file of its own. TLC compares the whole system with the specification, and the projection's
-    module is generated when Apalache needs it.
+    A proof with a system of its own is returned as it is. For a proof about a projection (a part of a larger system),
+    the result is the whole system, because that is what TLC compares with the specification. The module of the
+    projection is not stored, but generated when Apalache needs it.
     """
     if proof.system is groups.SYSTEM:
         return GROUPS
@@ -59,7 +66,7 @@ TRUSTED = (
     "that the lemmas about clocks use the formulas of Lease.tla: TLC checks their consequences for small numbers",
     "z3 (and cvc5, where it confirms), and the code that writes the questions",
 )
-"""What the chain as a whole rests on, and no link proves."""
+"""The assumptions on which the proofs rest, and which none of them proves."""
 
 NOT_PROVED = (
     "liveness: that a view is ever installed, a message delivered, or a service restarted",

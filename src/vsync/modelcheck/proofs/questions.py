@@ -1,13 +1,14 @@
-"""The questions that a solver has to answer for a proof.
+"""Lists the questions (proof obligations) that a solver has to answer for a proof.
 
-- *assumption*: does an earlier proof establish each formula that this one assumes?
+- *assumption*: does an earlier proof establish each formula that this proof assumes?
 - *arithmetic*: does each lemma about integers hold for all their values?
 - *initiation*: does the initial state satisfy each invariant?
-- *consecution*: does each action keep each invariant? One question for each pair.
-- *guarantee*: do the invariants imply each guarantee and each lemma? Do the guards of an action imply what the proof
-  derives from them?
-- *vacuity*: is there a run that takes every action, and satisfies the axioms and the assumptions? For a proof that
-  names no run: can each action be taken in some state with at least three processes?
+- *consecution*: does each action preserve each invariant? There is one question for each pair.
+- *guarantee*: do the invariants imply each guarantee and each lemma? Do the guards of an action imply the facts that
+  the proof derives from them?
+- *vacuity*: is there a run that takes every action, and satisfies the axioms and the assumptions? If not, the proof
+  might hold only because nothing can happen. For a proof without an example run, the question is whether each action
+  can be taken in some state with at least three processes.
 
 Padon and others, *Ivy: Safety Verification by Interactive Generalization*, 2016.
 """
@@ -52,10 +53,13 @@ class Kind(enum.StrEnum):
 
 @attrs.frozen(kw_only=True)
 class Question:
-    """Whether a claim about the state `after` follows from assumptions.
+    """One proof obligation: does `claim` follow from the formulas in `assumed`?
 
-    `reduced` has selections of the assumptions that may be enough, because z3 is faster with fewer. `within` is the
-    proof whose system the question is about, if that is another one. `constants` has the parameters of a run's steps.
+    The claim is about the state `after`. `reduced` lists subsets of the assumptions to try first, because z3 is faster
+    with fewer. `within` is set if the question is about the system of another proof, such as an earlier one.
+
+    A question of vacuity asks instead whether `assumed` can be satisfied. If it is about an example run, `constants`
+    has the parameters of the run's steps.
     """
 
     kind: Kind
@@ -82,7 +86,7 @@ class Question:
 
 
 def questions(proof: Proof) -> Iterator[Question]:
-    """Yields the questions about a proof, except those of vacuity."""
+    """Yield the proof obligations of a proof, except the checks of vacuity, which `questions_of_vacuity` yields."""
     _require_distinct_names(proof)
     reset_numbering()
     yield from (_whether_provided(proof, assumption) for assumption in proof.assumes)
@@ -104,7 +108,8 @@ def questions(proof: Proof) -> Iterator[Question]:
             yield _question(Kind.GUARANTEE, action, premises, fact, now, now, holding)
             premises = [*premises, fact.formula(now.state)]
         definitions = {each.name: each.formula for each in step.definitions}
-        established = list(assumed)  # these hold after the step, and so do the invariants that were asked about
+        # Formulas that are known to hold after the step: the assumptions, and each invariant once it has its question.
+        established = list(assumed)
         for invariant in proof.invariants:
             yield _question(Kind.CONSECUTION, action, premises, invariant, now, then, holding, established, definitions)
             established = [*established, invariant.name]
@@ -123,7 +128,11 @@ def number_of_questions(proof: Proof) -> int:
 
 
 def questions_of_vacuity(proof: Proof) -> Iterator[Question]:
-    """Yields the question whether the run of the system is possible or, without one, whether each action is."""
+    """Yield the questions which show that a proof does not hold merely because its actions are impossible.
+
+    If the system has an example run, the only question is whether that run is possible. Otherwise there is one question
+    for each action: whether the action can be taken in some state that satisfies the invariants.
+    """
     system = proof.system or proof
     if system.run:
         yield _whether_run(system)
@@ -163,10 +172,10 @@ def _whether_true_of_integers(proof: Proof, lemma: Arithmetic) -> Question:
 
 
 def _require_distinct_names(proof: Proof) -> None:
-    """Raises AssertionError if two things have one name, since a false proof could then hold.
+    """Raise AssertionError if a proof uses one name for two things, because a false proof could then be accepted.
 
-    An invariant would count as established once its namesake is. And z3 takes a parameter for the constant or relation
-    of the same name, so the action would be checked for that one value only.
+    Of two invariants with the same name, the second would count as proved once the first is. And z3 would confuse a
+    parameter with a constant or relation of the same name, and so check the action for that one value only.
     """
     formulas = [each.name for each in proof.assumes]
     formulas += [each.name for each in (*proof.invariants, *proof.lemmas)]
@@ -181,7 +190,7 @@ def _require_distinct_names(proof: Proof) -> None:
 
 
 def _whether_run(system: Proof) -> Question:
-    """Returns the question whether the steps of `system.run` can be taken in turn, from the initial state."""
+    """Return the question whether the example run `system.run` can be taken step by step from the initial state."""
     actions = {action.operator: action for action in system.actions}
     missing = actions.keys() - set(system.run)
     assert not missing, f"the run of {system.name} does not take {sorted(missing)}"
@@ -248,7 +257,11 @@ def _whether_provided(proof: Proof, assumption: Assumption) -> Question:
 
 
 def _translated(formula: Formula, reading: State, sorts: Mapping[Sort, Sort]) -> Formula:
-    """Returns a formula in the terms of another system. `Assumption` explains the arguments."""
+    """Rewrite a formula in terms of the relations and sorts of another transition system.
+
+    `reading` defines relations of the formula in terms of the other system, and `sorts` maps our sorts to its sorts.
+    Anything that these two do not mention keeps its name.
+    """
     renamed = {ours.name: theirs.z3 for ours, theirs in sorts.items()}
 
     def translate(f: Formula, bound: Sequence[Term]) -> Formula:
@@ -270,9 +283,10 @@ def _translated(formula: Formula, reading: State, sorts: Mapping[Sort, Sort]) ->
 
 
 class _Formulas:
-    """The formulas of invariants for one state, each built once.
+    """A cache of the formulas of invariants in one state.
 
-    After a step that has `changed` none of its relations, a formula is the very same as `before`.
+    For the state after a step, `before` is the cache of the previous state, and `changed` names the relations that the
+    step changes. An invariant that mentions none of them reuses its formula from `before`.
     """
 
     def __init__(self, state: State, before: "_Formulas | None" = None, changed: set[str] | None = None) -> None:
@@ -291,7 +305,7 @@ class _Formulas:
         return self._written[invariant.formula]
 
     def symbols(self, formula: Formula) -> frozenset[str]:
-        """Returns the words of a formula that `of` has returned."""
+        """Return the set of names that occur in a formula, and cache it. The formula must come from the method `of`."""
         if formula.get_id() not in self._symbols:
             self._symbols[formula.get_id()] = symbols(formula)
         return self._symbols[formula.get_id()]
@@ -308,9 +322,11 @@ def _question(
     established: Sequence[str] = (),
     definitions: Mapping[str, Formula] | None = None,
 ) -> Question:
-    """Returns the question whether an invariant holds in the state `after` if all of `holding` hold in `before`.
+    """Return the question whether `invariant` holds in the state `after`.
 
-    Of the invariants that it names as reasons, those that are `established` may also be used in the state `after`.
+    The solver may assume `premises`, and that the invariants in `holding` are true in the state `before`. `established`
+    names the invariants that are already known to be true in `after`. The solver may assume those too, if `invariant`
+    lists them in `because` or `also`.
     """
     deliver_deferred()
     claim = after.of(invariant)
@@ -326,7 +342,7 @@ def _question(
     premises = [*premises, *([invariant.least.formula(before.state)] if invariant.least else [])]
 
     def defined(formulas: Sequence[Formula]) -> list[Formula]:
-        """Returns the premises, the formulas, and the definitions that these or the claim use."""
+        """Return the premises and `formulas`, together with the definitions that `formulas` or the claim need."""
         chosen = [*premises, *formulas]
         words = set().union(*(after.symbols(each) for each in (claim, *formulas))) if definitions else set()
         for name, definition in reversed(list((definitions or {}).items())):

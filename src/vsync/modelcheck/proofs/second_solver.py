@@ -23,10 +23,11 @@ ATTEMPTS: Sequence[tuple[Mapping[str, str], int]] = (
     ({"mbqi": "true"}, 300_000),
     ({"full-saturate-quant": "true", "multi-trigger-when-single": "true"}, 1_000_000),
 )
-"""The options and the bound of each attempt. The first is enough for nearly all questions.
+"""The options and the step limit of each attempt of cvc5. The first attempt is enough for nearly all questions.
 
-Unlike z3, cvc5 does not take the same steps each time, so a question that is hard for it is sometimes left undecided.
-Name all the reasons of such an invariant in `because` and `also`: cvc5 then gets only those, and not all invariants.
+Unlike z3, cvc5 does not take the same steps each time, so it sometimes leaves a hard question undecided. If that
+happens, list all invariants that the question needs in `Invariant.because` and `Invariant.also`. cvc5 then gets only
+those invariants.
 """
 
 
@@ -46,9 +47,10 @@ def is_installed() -> bool:
 def second_opinion(
     formulas: Sequence[Formula], *, satisfiable: bool, has_integers: bool = False, effort: int = 1
 ) -> Opinion:
-    """Returns whether cvc5 also finds the formulas satisfiable, or also finds that they are not.
+    """Ask cvc5 whether the formulas are satisfiable, and return whether it confirms z3's answer, `satisfiable`.
 
-    With `has_integers`, the formulas are nonlinear arithmetic without quantifiers. Otherwise they have no numbers.
+    Pass `has_integers` if the formulas are nonlinear arithmetic without quantifiers. Otherwise they must have no
+    numbers. `effort` multiplies the limit on cvc5's steps.
     """
     cvc5 = import_module("cvc5")
     printer = z3.Solver()

@@ -1,12 +1,17 @@
 """Proves agreement on site views: the sites decide one sequence of views, to which no excluded site returns.
 
-That holds for any number of sites, views and changes of the coordinator, for any suspicions and any network, with
-sites that join, and with witnesses: crashed sites whose persistent state still votes.
+This holds for any number of sites, views and changes of the coordinator, and for any suspicions and any network. It
+also covers sites that join, and *witnesses*: crashed sites whose persistent state still votes.
 
-Instead of collecting answers in `found` and `replies`, a coordinator acts once a majority has answered. The latest
-proposal in these answers binds it, unless that proposal was free and its coordinator has answered, too. If nothing
-binds it, it may propose any view with the next number whose new sites were in no earlier view. Promises and accepted
-proposals of earlier views are kept. Of majorities it is only known that any two of the same view share a site.
+The protocol is like Paxos, with one instance for the successor of each view. A *ballot* is one attempt of a
+coordinator, its *owner*, to decide the next view. A proposal is *free* if its coordinator chose the view itself, and
+did not take it over from an earlier ballot.
+
+The proof simplifies the specification. A coordinator does not collect answers in `found` and `replies`, but acts once a
+majority has answered. It must then propose the latest proposal in these answers again, unless that proposal was free
+and the proposal's own coordinator has answered too. If no proposal has to be repeated, the coordinator may propose any
+view with the next number whose new sites were in no earlier view. Sites remember their promises and accepted proposals
+of earlier views. The only fact known about majorities is that any two of the same view share a site.
 
 The argument is that of Lamport's Part-Time Parliament, for each view: if a view may have been decided under a ballot,
 later ballots propose the same view (`Bound`). One thing is added: only the owner of a ballot commits under it. So

@@ -1,6 +1,8 @@
-"""The relations, actions and planted mistakes for the proof of agreement on site views.
+"""The relations, actions and planted bugs for the proof of agreement on site views.
 
-`site_views` describes what is proved, and what is left out.
+`site_views` describes what is proved and what is left out, and defines *ballot*, *witness* and *free* proposal. In the
+formulas, t and c are sites, v, w and u are views, a and b are ballots, and q is a set of sites. A site has *left* a
+ballot when it has promised to follow a later one.
 
 Spec: `spec/views/SiteViews.tla`, `spec/checks/proofs/PRSiteViews.tla`.
 """
@@ -96,12 +98,15 @@ def older(v: Term, w: Term) -> Formula:
 
 
 def committed_nothing(s: State, t: Term, v: Term) -> Formula:
-    """t has committed no view to follow v; a coordinator that has done so installs that view first."""
+    """Site t has not committed a successor of view v.
+
+    A coordinator that has committed a view installs it before it answers another ballot.
+    """
     return forall(B, W)(lambda e, u: given(owner(v, e, t))(Not(s.committed(v, e, u))))
 
 
 def not_left(s: State, t: Term, v: Term, b: Term, *others: Term) -> Formula:
-    """t has promised no later ballot than b.  Spec: MayAccept."""
+    """In view v, site t has not promised to follow a ballot later than b.  Spec: MayAccept."""
     return Not(s.left(t, v, b))
 
 
@@ -111,7 +116,7 @@ def accepted_last(s: State, t: Term, v: Term, a: Term, w: Term) -> Formula:
 
 
 def follow(t: Term, v: Term, b: Term) -> Change:
-    """The change when t promises ballot b in view v: it leaves all earlier ballots."""
+    """Return the change by which site t promises to follow ballot b in view v, and so rejects all earlier ballots."""
     return grow("left", lambda x, u, a: And(x == t, u == v, before(a, b)))
 
 
@@ -150,7 +155,11 @@ def receive_refusal(s: State, t: Term, v: Term, b: Term) -> Step:
 
 
 def leads(s: State, c: Term, v: Term, b: Term) -> list[Formula]:
-    """c is in view v, has promised its own ballot b, and has proposed nothing under it."""
+    """Return the conditions under which site c may propose a successor of view v under ballot b.
+
+    The site must be running in view v and own the ballot. It must have promised to follow that ballot and no later one,
+    and must not have proposed anything under it yet.
+    """
     return [
         Not(s.crashed(c)),
         s.current(c, v),
@@ -163,24 +172,30 @@ def leads(s: State, c: Term, v: Term, b: Term) -> list[Formula]:
 
 
 def none_later(s: State, v: Term, b: Term, q: Term, a: Term) -> Formula:
-    """All of q have answered ballot b, and none with a proposal of a later ballot than a.  Spec: Later."""
+    """Every site in q has answered ballot b, and no answer reports a proposal from a ballot later than a.
+
+    Spec: Later.
+    """
     return forall(P)(
         lambda x: given(among(x, q))(exists(B, W)(lambda e, y: And(s.answered(x, v, b, e, y), Not(before(a, e)))))
     )
 
 
 def latest_answer(s: State, v: Term, b: Term, q: Term, t: Term, a: Term, u: Term) -> list[Formula]:
-    """All of a majority q have answered ballot b, and the latest proposal in the answers is that of t: u, under a."""
+    """Return the conditions that the majority q has answered ballot b, and that site t reported the latest proposal.
+
+    The proposal that t reported is view u, made under ballot a.
+    """
     return [majority(q, v), among(t, q), s.answered(t, v, b, a, u), none_later(s, v, b, q, a)]
 
 
 def only_new_sites_join(s: State, v: Term, w: Term) -> Formula:
-    """The sites that w adds to v were in no earlier view.  Spec: NewSite."""
+    """Each site that view w adds to view v was in no view before v.  Spec: NewSite."""
     return forall(W, P)(lambda u, t: given(s.decided(u), older(u, v), has_site(u, t), has_site(w, t))(has_site(v, t)))
 
 
 def proposes(c: Term, v: Term, b: Term, w: Term) -> list[Change]:
-    """The changes when c proposes w, which it also accepts itself."""
+    """Return the changes by which coordinator c proposes w as the successor of view v, and accepts its own proposal."""
     return [put("proposed", v, b, w), put("accepted", c, v, b, w)]
 
 
@@ -209,7 +224,14 @@ def propose(s: State, c: Term, v: Term, b: Term, w: Term, q: Term, t: Term, a: T
 
 
 def unbound(s: State, v: Term, b: Term, a: Term) -> Formula:
-    """The answers to b show no proposal, or a free one under ballot a whose owner has answered.  Spec: Void."""
+    """The coordinator of ballot b need not repeat an earlier proposal, and may choose the next view itself.
+
+    `a` is the ballot of the latest proposal in the answers. Either there is no such proposal, or it can never be
+    committed. The second case applies if the owner of ballot a chose the proposal itself (it is *free*), and has since
+    answered b.
+
+    Spec: Void.
+    """
     answered = exists(P, B, W)(lambda x, e, y: And(owner(v, a, x), before(a, b), s.answered(x, v, b, e, y)))
     return Or(a == no_ballot, And(s.free(v, a), answered))
 
@@ -253,7 +275,7 @@ def commit(s: State, c: Term, v: Term, b: Term, w: Term, q: Term) -> Step:
 
 
 def enters(s: State, t: Term, v: Term) -> list[Change]:
-    """The changes when v becomes the current view of t, unless it is already."""
+    """Return the changes that make v the current view of site t. They have no effect if v already is."""
     return [
         put("installed", t, v),
         become("current", lambda x, u: Or(And(x == t, u == v), And(x != t, s.current(x, u)))),
@@ -274,10 +296,13 @@ def install(s: State, t: Term, w: Term) -> Step:
 
 
 def commit_stored(s: State, t: Term) -> Formula:
-    """A site with persistent state stores a view that it commits in the same step.  Spec: Stored.
+    """Site t is not between committing a view and storing it, so t may stop now.
 
-    That is needed only for free proposals. A coordinator that completes another's proposal may be excluded by it, and
-    then stops in the old view.
+    A site with persistent state commits and stores a view in one step. The proof needs this only for views that the
+    coordinator chose itself (*free* proposals). A coordinator that completes another site's proposal may be excluded by
+    that proposal, and then stops in the old view.
+
+    Spec: Stored.
     """
     return forall(W, B, W)(
         lambda v, b, w: given(remembers(t), s.current(t, v), owner(v, b, t), s.free(v, b))(Not(s.committed(v, b, w)))
@@ -293,7 +318,10 @@ def stop(s: State, t: Term) -> Step:
 
 
 def witness(s: State, t: Term, v: Term, b: Term) -> list[Formula]:
-    """t is a witness that may vote under ballot b in view v: its own view, or a decided one that is new to it."""
+    """Return the conditions under which the crashed site t may vote from its persistent state, for ballot b in view v.
+
+    v must be a decided view that is either the current view of t, or one that t has never installed.
+    """
     return [
         s.crashed(t),
         remembers(t),
@@ -305,7 +333,12 @@ def witness(s: State, t: Term, v: Term, b: Term) -> list[Formula]:
 
 
 def stored_vote(s: State, t: Term, v: Term, b: Term, a: Term, w: Term) -> Formula:
-    """The vote that t has stored for view v is w, under ballot a.  Spec: StoredVote."""
+    """The vote that site t has stored for view v is the proposal w, under ballot a.
+
+    If t has never installed v, the stored vote is empty.
+
+    Spec: StoredVote.
+    """
     return Or(accepted_last(s, t, v, a, w), And(Not(s.installed(t, v)), a == no_ballot, w == no_view))
 
 

@@ -1,4 +1,4 @@
-"""Small states: formulas without quantifiers, over sorts with a few elements each.
+"""Expands the quantifiers of formulas, for states in which each sort has only a few elements.
 
 With finitely many elements, "for all" is a conjunction and "there is" a disjunction. The formulas are then
 propositional, so z3 can always decide them.
@@ -17,7 +17,7 @@ __all__ = ["Small", "constants_of", "small_sorts"]
 
 
 class Small:
-    """Sorts of given sizes."""
+    """A fixed number of elements for each sort, over which quantifiers can be expanded."""
 
     def __init__(self, sorts: Sequence[Sort], sizes: Sequence[int]) -> None:
         self.elements: Mapping[str, list[Term]] = {
@@ -27,7 +27,7 @@ class Small:
         self._spelled_out: dict[int, tuple[Formula, Formula]] = {}
 
     def spelled_out(self, formula: Formula) -> Formula:
-        """Returns the formula without quantifiers."""
+        """Return the formula with each quantifier expanded into a conjunction or disjunction over the elements."""
         if formula.get_id() not in self._spelled_out:
             self._spelled_out[formula.get_id()] = (formula, self._spelled(formula))
         return self._spelled_out[formula.get_id()][1]
@@ -42,9 +42,9 @@ class Small:
     def _instances(self, formula: Formula) -> Formula:
         """Returns the conjunction or disjunction of all instances of a quantified formula.
 
-        Inner quantifiers are spelled out once, before the instances are made.
+        Inner quantifiers are expanded once, before the instances are made.
         """
-        deliver_deferred()  # there may be many
+        deliver_deferred()  # handle Ctrl-C here, since there may be many instances
         sorts = [formula.var_sort(i) for i in range(formula.num_vars())]
         holes = [z3.FreshConst(sort) for sort in sorts]
         body = self._spelled(z3.substitute_vars(formula.body(), *reversed(holes)))
@@ -59,14 +59,16 @@ class Small:
         return [function.z3(*elements) for elements in tuples]
 
     def only_these(self, constants: Sequence[Term]) -> list[Formula]:
-        """Returns formulas that make the elements different, and each constant one of them."""
+        """Return formulas which say that the elements of a sort are distinct, and that each constant equals an
+        element.
+        """
         different = [z3.Distinct(*each) for each in self.elements.values() if len(each) > 1]
         return different + [z3.Or(*(c == e for e in self.elements[c.sort().name()])) for c in constants]
 
 
 @functools.lru_cache(maxsize=16)
 def small_sorts(sorts: tuple[Sort, ...], sizes: tuple[int, ...]) -> Small:
-    """Returns sorts of these sizes; cached, together with the formulas spelled out over them."""
+    """Return a `Small` for sorts of the given sizes. It is cached, so that its expanded formulas are reused."""
     return Small(sorts, sizes)
 
 

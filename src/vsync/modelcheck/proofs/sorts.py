@@ -5,7 +5,10 @@ from z3 import Or
 from vsync.modelcheck.proofs.language import Constant, Relation, Sort, forall, total_order
 
 P = Sort("Process", "p")
-"""The sites. They are the processes between which the flush and the multicasts run."""
+"""The sort of sites.
+
+It is named Process because the sites are the participants of the flush and multicast protocols.
+"""
 V = Sort("View", "v")
 """The numbers of views."""
 

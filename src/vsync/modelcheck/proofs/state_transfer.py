@@ -1,14 +1,20 @@
-"""Proves State at Join: each member has the group's latest state, with just the updates that it has heard of.
+"""Proves State at Join: each member has the group's latest state, with exactly the updates that it has heard of.
 
-That holds for any number of processes, views and updates. Donors and joiners may leave, crash or be excluded at any
-time, and a joiner that has nobody left to ask starts a new state, as its *founder*.
+This holds for any number of processes, views and updates. Donors and joiners may leave, crash or be excluded at any
+time.
 
-A snapshot is the state at the joiner's view, and the joiner buffers all that follows, so it gets each update once. The
-hard part is that no member has an old state when a new one was started. States pass from older processes to younger
-ones. To reach a process that is younger than the founder f, an old state would have to pass f, from an elder q of f to
-a younger joiner. But q serves that joiner only when f is done, or dropped, or was declined (`InTurn`). And f has given
-up q only because q declined, and then q has nothing for the younger ones either; or because q failed, and then q never
-hears that f is dropped (`FounderGaveUp`).
+The proof uses these terms. A process is *dropped* by the first view that no longer contains it. The *elders* of a
+joiner are the older members of the view that admits it, which are its possible donors. An elder that has left and has
+no state for a joiner *declines*. A joiner that has no elder left to ask starts a new state, and is that state's
+*founder*.
+
+A snapshot is the state at the joiner's first view. The joiner buffers all later events, so it gets each update once.
+
+The hard part is to show that no member has an old state after a new one was started. States pass from older processes
+to younger ones. Suppose that F is a founder, and that J is younger than F. An old state could only reach J by skipping
+F, which means that an elder Q of F sends it to a joiner younger than F. But Q serves such a joiner only after F is
+done, dropped or declined (`InTurn`). And F has given up on Q for one of two reasons (`FounderGaveUp`). Either Q
+declined, and then Q has nothing for younger joiners either. Or Q failed, and then Q never hears that F is dropped.
 
 Spec: `spec/groups/StateTransfer.tla`, `spec/checks/proofs/PRStateTransfer.tla`.
 Paper: Birman and Joseph 1987, section 3.2.
@@ -41,18 +47,22 @@ from vsync.modelcheck.proofs.state_transfer_actions import (
 
 
 def knows(s: State, q: Term, j: Term) -> Formula:
-    """q is an elder of j, and has heard that j has joined."""
+    """Process q is an older member of the view that admits j, and has heard of that view."""
     return And(elder(q, j), s.heard(q, joined(j)))
 
 
 def is_lost(s: State, q: Term, p: Term) -> Formula:
-    """q is dropped before p. It has declined p, or has failed before it has heard that p is dropped."""
+    """The joiner p can no longer expect the state from the older member q.
+
+    q is dropped from the group before p. In addition, q has told p that it has no state to send, or q has failed
+    without hearing that p is dropped.
+    """
     has_failed = And(s.failed(q), Not(s.heard(q, dropped(p))))
     return And(before(dropped(q), dropped(p)), Or(s.declined(q, p), has_failed))
 
 
 def is_passed(s: State, f: Term) -> Formula:
-    """An older process than f has sent a block to a younger one."""
+    """A state transfer has skipped process f: a process older than f has sent a block to a process younger than f."""
     return exists(P, P, E)(lambda q, j, i: And(s.sent(q, j, i), older(q, f), older(f, j)))
 
 

@@ -1,8 +1,12 @@
-"""The relations, actions and planted mistakes for the proof of state transfer.
+"""The relations, actions and planted bugs for the proof of state transfer.
 
-`state_transfer` describes what is proved, and what is left out. The history of the group is fixed in advance, and
-processes hear of it at their own pace. A state is known by its founder, who started it, and by the event up to which
-it has each update once and in order. A state that is not like that for any event is in no relation.
+`state_transfer` describes what is proved and what is left out, and defines *elder*, *dropped* and *founder*. The
+history of the group is a sequence of *events*, which are views and updates. It is fixed in advance, and processes hear
+of it at their own pace.
+
+The proof does not model the contents of a state. It identifies a state by its founder, and by the event up to which the
+state has each update once and in order. A corrupt state, for which there is no such event, does not appear in the
+relation `state`.
 
 Spec: `spec/groups/StateTransfer.tla`, `spec/checks/proofs/PRStateTransfer.tla`.
 """
@@ -84,12 +88,18 @@ def heard_last(s: State, p: Term, e: Term) -> Formula:
 
 
 def assign(s: State, relation: str, p: Term, holds: Callable[..., Formula]) -> Change:
-    """The change after which the relation holds of p and just those elements for which `holds` is true."""
+    """Return the change that replaces the tuples of process p in a relation, and leaves those of other processes.
+
+    Afterwards, the relation has `(p, *rest)` exactly if `holds(*rest)` is true.
+    """
     return become(relation, lambda x, *rest: If(x == p, holds(*rest), getattr(s, relation)(x, *rest)))
 
 
 def remove(s: State, relation: str, p: Term, goes: Callable[[Term], Formula] | None = None) -> Change:
-    """The change that removes the tuples of p, or only those for whose second element `goes` is true."""
+    """Return the change that removes from a relation the tuples whose first element is process p.
+
+    If `goes` is given, a tuple is removed only if `goes` is true of its second element.
+    """
 
     def holds(x: Term, y: Term, *rest: Term) -> Formula:
         return And(getattr(s, relation)(x, y, *rest), Not(And(x == p, goes(y)) if goes else x == p))
@@ -98,12 +108,14 @@ def remove(s: State, relation: str, p: Term, goes: Callable[[Term], Formula] | N
 
 
 def stops_waiting(s: State, p: Term) -> list[Change]:
-    """The changes when p forgets all that it had as a joiner."""
+    """Return the changes by which p discards its data as a joiner: buffered events, possible donors, donor and
+    blocks.
+    """
     return [remove(s, relation, p) for relation in ("buffered", "sources", "donor", "blocks")]
 
 
 def stops_serving(s: State, p: Term, goes: Callable[[Term], Formula]) -> list[Change]:
-    """The changes when p forgets these joiners, and what it has kept for them."""
+    """Return the changes by which p forgets each joiner for which `goes` is true, and drops that joiner's snapshot."""
     return [remove(s, "pending", p, goes), remove(s, "snapshot", p, goes)]
 
 
@@ -150,7 +162,12 @@ def hear_view(s: State, p: Term, d: Term, e: Term) -> Step:
 
 
 def not_excluded(s: State, p: Term, e: Term) -> Formula:
-    """A site that has been declared failed hears of no view without its process.  Spec: HearsInOrderStep."""
+    """The site of p has not been declared failed.
+
+    Only such a site can hear of a view that no longer contains p.
+
+    Spec: HearsInOrderStep.
+    """
     return Not(s.failed(p))
 
 
@@ -180,12 +197,12 @@ def notice(s: State, down: Callable[[Term], Formula]) -> Step:
 
 
 def has_turn(s: State, q: Term, j: Term, *others: Term) -> Formula:
-    """As far as q knows, no older joiner than j still waits.  Spec: Turn."""
+    """Donor q may serve joiner j, because q knows of no older joiner that still waits.  Spec: Turn."""
     return forall(P)(lambda x: given(s.pending(q, x))(Not(older(x, j))))
 
 
 def keeps(s: State, q: Term, j: Term, i: Term) -> Formula:
-    """For j, q keeps its state up to the event i.  Spec: SnapshotFor."""
+    """Donor q has a snapshot for joiner j, with the updates up to event i.  Spec: SnapshotFor."""
     return s.snapshot(q, j, i)
 
 
@@ -231,13 +248,21 @@ def receive_block(s: State, p: Term, q: Term) -> Step:
 
 
 def gives_up(s: State, p: Term, q: Term, *reasons: Formula) -> Step:
-    """The step in which p, for these reasons, gives up an elder q that is no longer in its view."""
+    """Return the step in which joiner p stops counting on q as a possible donor, once q has left p's view.
+
+    `reasons` are further guards of the step.
+    """
     guards = [member(s, p), s.heard(p, dropped(q)), *reasons]
     return Step(guards=guards, changes=[remove(s, "sources", p, lambda x: x == q)])
 
 
 def in_order(s: State, p: Term, q: Term) -> Formula:
-    """p has heard each view that q has. It is still a member, so none has dropped it.  Spec: HearsInOrderStep."""
+    """Process q has not heard of the view that drops p.
+
+    This holds when p hears that q has failed: p has by then heard of every view that q has, and is still a member.
+
+    Spec: HearsInOrderStep.
+    """
     return Not(s.heard(q, dropped(p)))
 
 
@@ -252,7 +277,11 @@ def receive_declined(s: State, p: Term, q: Term) -> Step:
 
 
 def begins(s: State, p: Term, fits: Formula) -> list[Change]:
-    """The changes when p takes a state, and then its buffered events. If the state `fits`, it is that at its join."""
+    """Return the changes by which joiner p adopts a state, and then applies the events that it has buffered.
+
+    `fits` is the condition that the adopted state is the right one, namely the state at p's join. If `fits` is false,
+    the result counts as corrupt.
+    """
 
     def reaches(e: Term) -> Formula:
         return And(fits, forall(E)(lambda x: given(before(joined(p), x), at_most(x, e))(s.buffered(p, x))))
@@ -276,7 +305,7 @@ def complete(s: State, p: Term, q: Term, f: Term, i: Term) -> Step:
 
 
 def alone(s: State, p: Term, v: Term) -> Formula:
-    """p has given up all its elders.  Spec: Alone."""
+    """Joiner p has no older member left that it could ask for the state.  Spec: Alone."""
     return forall(P)(lambda q: Not(s.sources(p, q)))
 
 

@@ -1,9 +1,11 @@
 """Writes the transition system of a proof as a TLA+ module, so that TLC can compare it with the specification.
 
-In the module, relations are variables with sets of tuples; rigid relations and functions are constant operators. The
-axioms are in `Axioms`, what earlier proofs establish is in `Assumed`, and the actions have their own names. The module
-is written from the formulas that z3 gets, so TLC checks the specification against exactly what was proved.
-`spec/checks/proofs/PR*.tla` are the modules of the whole systems; a test compares them.
+In the module, each changing relation is a variable that holds a set of tuples. Rigid relations and functions are
+constant operators. The axioms are in `Axioms`, the results of earlier proofs are in `Assumed`, and the actions have
+their own names.
+
+The module is written from the formulas that z3 gets, so TLC checks the specification against exactly what was proved.
+The modules of the whole systems are stored as `spec/checks/proofs/PR*.tla`, and a test checks that they are up to date.
 
 Spec: `spec/checks/proofs/`, where `MCProve*.tla` define each relation in terms of the specification.
 """
@@ -39,7 +41,7 @@ def module_name(proof: Proof) -> str:
 
 
 def write(proof: Proof) -> str:
-    """Returns the text of the module."""
+    """Return the text of the TLA+ module that describes the transition system of a proof."""
     return "\n".join(_Writer(proof).lines()) + "\n"
 
 
@@ -84,7 +86,7 @@ class _Writer:
         return [f"(* {each.sentence}{remark} *)", f"{each.name}Inv ==", f"    {text}", ""]
 
     def _assumed(self) -> list[str]:
-        """Returns the formulas that the proof assumes, and their conjunction."""
+        """Return the TLA+ lines that define each assumption of the proof, and `Assumed` as their conjunction."""
         assumes = self._proof.assumes
         lines = [line for each in assumes for line in self._formula(each.invariant, f" (proved by {each.by.name})")]
         return [*lines, "Assumed ==", *(f"    /\\ {each.name}Inv" for each in assumes), ""] if assumes else []
@@ -116,9 +118,10 @@ class _Writer:
         return lines
 
     def _action(self, action: Action) -> list[str]:
-        """Returns an action, with parameters bound as late, and guards and changes as early, as possible.
+        """Return the TLA+ lines that define an action.
 
-        TLC knows both states when it checks a step, so it then tries only few values of the parameters.
+        Each guard and change is written directly after the last parameter that it needs. TLC knows both states when it
+        checks a step, so it can then reject wrong values of a parameter early.
         """
         step = action.step(self._state, *action.arguments().values())
         kept = [name for name in self._variables if name not in {c.relation for c in step.changes}]
@@ -137,8 +140,8 @@ class _Writer:
             due = [text for words, text in parts if not words & unbound]
             parts = [(words, text) for words, text in parts if words & unbound]
             lines += [f"{' ' * indent}/\\ {text}" for text in due]
-        lines += [f"    /\\ {text}" for _, text in parts]  # these are left only if there is no parameter
-        if lines[-1].endswith(":"):  # a projection has left out all that uses the last parameter
+        lines += [f"    /\\ {text}" for _, text in parts]  # parts remain only if the action has no parameter
+        if lines[-1].endswith(":"):  # a projection has dropped every guard and change that uses the last parameter
             lines.append(f"{' ' * indent}TRUE")
         return lines
 
@@ -152,7 +155,11 @@ class _Writer:
         return f"{change.relation}' = " + (f"{change.relation} \\cup {value}" if change.grows else value)
 
     def _set(self, sorts: Sequence[Sort], holds: Callable[..., Formula], bound: Mapping[str, str]) -> str:
-        """Returns the set of elements for which a formula holds, without a search for those that an equation fixes."""
+        """Return a TLA+ expression for the set of tuples that satisfy the condition `holds`.
+
+        If the condition equates a component with a value, the expression uses that value, so that a model checker need
+        not search the whole sort. `bound` gives the TLA+ names of the variables that are in scope.
+        """
         elements = [sort.variable(f"{sort.letter}#{i}") for i, sort in enumerate(sorts)]
         each = _unused("e", {*bound.values(), *self._variables}, 1)
         names = {**bound, **{str(x): f"{each}[{i + 1}]" if len(sorts) > 1 else each for i, x in enumerate(elements)}}
@@ -172,9 +179,11 @@ class _Writer:
         return self._part(f"{{{each} \\in {product} : {condition}}}")
 
     def _part(self, text: str) -> str:
-        """Returns an axiom, a guard or a set. In a projection, it is a definition of its own.
+        """Wrap a TLA+ expression in a LET definition if the proof is about a projection, and otherwise return it
+        unchanged.
 
-        Projections are written for Apalache, whose type checker takes time quadratic in the size of a definition.
+        Projections (parts of a larger system) are written for Apalache. Its type checker takes time quadratic in the
+        size of a definition, so many small definitions are faster.
         """
         return f"(LET Part == {text} IN Part)" if self._proof.system else text
 
@@ -211,7 +220,11 @@ class _Writer:
         return f"{name}({', '.join(children)})" if name in self._operators else f"{_tuple(children)} \\in {name}"
 
     def _quantified(self, f: Formula, names: Mapping[str, str]) -> str:
-        """Returns a quantified formula. A condition on a sparse relation becomes a quantifier over its tuples."""
+        """Return a quantified formula as TLA+.
+
+        If the formula is conditional on a sparse relation (one with few tuples), the result quantifies over the tuples
+        of that relation, and not over whole sorts.
+        """
         fresh = [z3.Const(f"{f.var_name(i)}@{next(_places)}", f.var_sort(i)) for i in range(f.num_vars())]
         body = z3.substitute_vars(f.body(), *reversed(fresh))
         conditions, conclusion = _conditions(body, universal=f.is_forall())
@@ -247,7 +260,11 @@ class _Writer:
 
 
 def _conditions(body: Formula, *, universal: bool) -> tuple[list[Formula], Formula | None]:
-    """Returns the conditions to which the body restricts a quantifier, and what a universal one then concludes."""
+    """Split the body of a quantifier into a list of conditions and a conclusion.
+
+    Under "for all", the body `a and b => c` gives `([a, b], c)`, and a body that is no implication has no conditions.
+    Under "exists", all conjuncts are conditions, and the conclusion is None.
+    """
     if not universal:
         return _conjuncts(body), None
     return (_conjuncts(body.arg(0)), body.arg(1)) if z3.is_implies(body) else ([], body)
@@ -267,7 +284,10 @@ def _listed(entries: Sequence[tuple[str, str]]) -> list[str]:
 
 
 def _sort(name: str) -> str:
-    """Returns the name of the set of all elements of a sort, which no module of the specification uses."""
+    """Return the TLA+ name for the set of a sort's elements.
+
+    Its suffix avoids clashes with the specification's names.
+    """
     return f"{name}Sort"
 
 
@@ -283,7 +303,7 @@ def _tuple(parts: Sequence[str]) -> str:
 
 
 def _unused(name: str, used: set[str], number: int) -> str:
-    """Returns an unused name."""
+    """Return `name` if it is not in `used`. Otherwise append the first free number, counting from `number`."""
     candidates = itertools.chain([name], (f"{name}{i}" for i in itertools.count(number)))
     return next(candidate for candidate in candidates if candidate not in used)
 
@@ -295,7 +315,10 @@ def _conjuncts(formula: Formula) -> list[Formula]:
 
 
 def _pinned(part: Formula, elements: Sequence[Term]) -> tuple[int, Any] | None:
-    """Returns the index and the value of the element that this equation determines, if any."""
+    """Recognize an equation that fixes one of the variables in `elements`, and return that variable's index and value.
+
+    Return None if `part` is no such equation, or if the value itself depends on one of the variables.
+    """
     if not z3.is_eq(part):
         return None
     left, right = part.children()

@@ -1,7 +1,8 @@
 """The guarantees of groups, written with the relations that describe the logs of the processes.
 
-They use no variable that is a ghost. The installs and leaves of a log are in the order of their epochs, which
-`group_synchrony` proves. Acyclicity is stated as in `vsync.modelcheck.proofs.multicasts.service_clauses`.
+The formulas use no ghost variable. They rely on the installs and leaves of a log being in the order of their epochs,
+which `group_synchrony` proves. The absence of cycles is stated as in
+`vsync.modelcheck.proofs.multicasts.service_clauses`.
 
 Spec: `spec/service/VSProperties.tla`, `spec/service/VSGroups.tla`, `spec/checks/proofs/Theorems.tla`.
 """
@@ -35,13 +36,20 @@ def installs(s: State, p: Term, g: Term, e: Term) -> Formula:
 
 
 def moves(s: State, p: Term, g: Term, c: Term, f: Term) -> Formula:
-    """p has installed the view of epoch c, and its next install or leave of g is of epoch f.  Spec: Departures."""
+    """Process p has gone directly from the view that group g has in epoch c to its next view, or has left g, in epoch
+    f.
+
+    Spec: Departures.
+    """
     nothing_between = forall(E)(lambda e: given(earlier(c, e), earlier(e, f))(Not(s.told(p, g, e))))
     return And(installs(s, p, g, c), s.told(p, g, f), earlier(c, f), nothing_between)
 
 
 def acts_in(s: State, before: Callable[..., Formula], p: Term, g: Term, c: Term, m: Term) -> Formula:
-    """p has delivered m, or multicast it, in its view of g from epoch c. The relation `before` says which."""
+    """Process p has delivered or multicast message m while it was in the view of group g that it installed for epoch c.
+
+    Pass `s.before_delivery` as `before` to mean a delivery, and `s.before_multicast` to mean a multicast.
+    """
     is_last = forall(E)(lambda e: given(earlier(c, e))(Not(before(p, g, e, m))))
     return And(before(p, g, c, m), inside(s, p, g, c), is_last)
 
@@ -56,14 +64,19 @@ def agreement_on_views(s: State) -> Formula:
 
 
 def no_view_skipped(s: State) -> Formula:
-    """A member goes from a view to that with the next number."""
+    """A member always goes from a view to the view with the next number."""
     return forall(P, G, E, E)(
         lambda p, g, c, f: given(moves(s, p, g, c, f))(s.plus_one(view_number(p, g, c), view_number(p, g, f)))
     )
 
 
 def somebody_continues(s: State) -> Formula:
-    """Spec: SomebodyGoesOn. A view is not the first of its group if one with a lower number is installed."""
+    """For each installed view of a group except the first, some member has installed both that view and the one before.
+
+    A view counts as not the first if somebody has installed a view of the group with a lower number.
+
+    Spec: SomebodyGoesOn. A view is not the first of its group if one with a lower number is installed.
+    """
 
     def continues(r: Term, g: Term, c: Term, f: Term, n: Term) -> Formula:
         both = And(installs(s, r, g, c), installs(s, r, g, f))
@@ -77,7 +90,10 @@ def somebody_continues(s: State) -> Formula:
 
 
 def same_view_delivery(s: State) -> Formula:
-    """Spec: SameViewDelivery and SendingViewDelivery."""
+    """All members that deliver a message do so in the same view: the sender's view, if the sender is a member.
+
+    Spec: SameViewDelivery and SendingViewDelivery.
+    """
     return forall(P, P, G, E, E, M)(
         lambda p, q, g, c, d, m: given(
             Or(acts_in(s, s.before_delivery, p, g, c, m), acts_in(s, s.before_multicast, p, g, c, m)),
@@ -87,7 +103,13 @@ def same_view_delivery(s: State) -> Formula:
 
 
 def virtual_synchrony(s: State) -> Formula:
-    """Spec: VirtualSynchrony. It includes those who leave the group, and what a member has multicast itself."""
+    """Members that move on from the same view of a group have delivered the same messages to the group in that view.
+
+    This includes members that leave the group. The delivered messages include all that these members have multicast to
+    the group in the view.
+
+    Spec: VirtualSynchrony.
+    """
     return forall(P, P, G, E, E, E, E, M)(
         lambda p, q, g, c, e, d, f, m: given(
             *(moves(s, p, g, c, e), moves(s, q, g, d, f), view_number(p, g, c) == view_number(q, g, d)),
@@ -101,13 +123,16 @@ def virtual_synchrony(s: State) -> Formula:
 
 
 def crashed_in(s: State, q: Term, g: Term, c: Term) -> Formula:
-    """q has crashed in its view of g from epoch c, and was not leaving g."""
+    """Process q has crashed while it was not leaving group g, and the last view of g that q installed is of epoch c."""
     is_last = forall(E)(lambda e: given(earlier(c, e))(Not(s.told(q, g, e))))
     return And(s.failed(q), Not(s.excused(q, g)), installs(s, q, g, c), is_last)
 
 
 def has_crashed_by(s: State, q: Term, g: Term, n: Term) -> Formula:
-    """That view has at most the number n.  Spec: HasCrashedBy."""
+    """Process q has crashed while it was not leaving group g, in a view of g whose number is at most n.
+
+    Spec: HasCrashedBy.
+    """
     return exists(E)(lambda c: And(crashed_in(s, q, g, c), Not(less(n, view_number(q, g, c)))))
 
 
@@ -122,9 +147,11 @@ def sees_fail(s: State, p: Term, g: Term, f: Term, q: Term) -> Formula:
 
 
 def sees_in_turn(s: State, p: Term, q: Term, r: Term) -> Formula:
-    """p sees q fail, then multicasts or delivers something, and then sees r fail.
+    """Process p sees q fail, then multicasts or delivers a message, and then sees r fail.
 
-    Spec: FailedAfter, which counts only the first time that p sees each failure. Here every time counts.
+    The specification counts only the first time that p sees each failure. Here every time counts.
+
+    Spec: FailedAfter.
     """
 
     def acts_between(g: Term, e: Term, h: Term, f: Term) -> Formula:
@@ -142,11 +169,14 @@ def sees_in_turn(s: State, p: Term, q: Term, r: Term) -> Formula:
 
 
 def clean_failure(s: State) -> Formula:
-    """Spec: CleanFailureAcrossGroups."""
+    """A process that has seen another process fail, in any group, delivers no further message from it.
+
+    Spec: CleanFailureAcrossGroups.
+    """
     return forall(P, G, E, M)(
         lambda p, g, f, m: given(s.before_delivery(p, g, f, m))(Not(sees_fail(s, p, g, f, author(m))))
     )
 
 
 failure_order = Acyclic(P, lambda s, q: s.subset(q), lambda s, q, r: exists(P)(lambda p: sees_in_turn(s, p, q, r)))
-"""Spec: FailureOrder."""
+"""The order in which processes see failures, in any groups, has no cycle.  Spec: FailureOrder."""

@@ -1,8 +1,8 @@
-"""Proves that the sites that know the directory of an epoch have the same.
+"""Proves that all sites that know the directory of an epoch have the same directory.
 
-By induction on the epochs. The next directory is a function of the last one, of the changes, and of the welcomes that
-were heard in between. Sites that end an epoch have heard the same welcomes, so they compute the same. Any other site
-copies the directory of the oldest one, which has computed it if anybody has (`informed`).
+The proof is by induction on the epochs. The next directory is a function of the last one, of the changes, and of the
+welcomes that were heard in between. Sites that end an epoch have heard the same welcomes, so they compute the same
+directory. Any other site copies the directory of the oldest site, which has computed it if anybody has (`informed`).
 
 Spec: `OneDirectoryInv` in `spec/checks/proofs/Theorems.tla`.
 """
@@ -41,7 +41,7 @@ USES = (
 
 
 def _computed(s: State, t: Term, f: Term) -> Formula:
-    """Site t has computed the directory of epoch f from that of the epoch before."""
+    """Site t has computed the directory of epoch f from the directory of the previous epoch."""
     return And(f != epoch_one, s.knows(t, f), s.knows(t, previous(f)))
 
 
@@ -112,7 +112,9 @@ GUARANTEES = (
 
 
 def _when_applying(t: Term, f: Term) -> list[Invariant]:
-    """Returns the steps of the argument that site t computes what any other site u has computed."""
+    """Return the intermediate facts which show that site t computes the same directory for epoch f as any other
+    site.
+    """
     e, own = previous(f), directory(t, f)
 
     def same(what: str, claim: Callable[[State, Term], Formula], *because: str) -> Invariant:

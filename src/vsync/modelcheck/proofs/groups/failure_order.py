@@ -1,12 +1,12 @@
-"""Proves clean failure and failure order across groups.
+"""Proves that all processes see failures in one order, and deliver no message of a process after seeing it fail.
 
 A process *departs* with the first epoch that begins with its failure, or without its site. It multicasts nothing from
-then on, and no directory lists it again: it asks for nothing, each site withdraws what it had proposed for it, and each
-site that knows the directory knows who has departed.
+then on, and no directory lists it again. There are three reasons for the latter: the process makes no more requests,
+each site withdraws its proposals to add the process, and each site that knows the directory knows who has departed.
 
-So a group can lose a process only as it departs, or by a leave. If the process crashes before it is told of that leave,
-its crash event says so, and the view does not count as showing its failure. Everybody therefore sees a failure at the
-epoch of the departure, and the order of these epochs is the order of the failures.
+So a group can lose a process only as the process departs, or by a leave. If the process crashes before it is told of
+that leave, its crash event says so, and the new view does not count as showing a failure. Everybody therefore sees a
+failure at the epoch of the departure, and the order of these epochs is the order of the failures.
 
 Spec: `spec/groups/Groups.tla`, `spec/service/VSGroups.tla`. Paper: Birman and Joseph 1987, sections 2.2 and 2.4.
 """
@@ -57,7 +57,7 @@ def _is_reported(s: State, p: Term, f: Term) -> Formula:
 
 
 def _is_unreported(s: State, p: Term, e: Term) -> Formula:
-    """No epoch up to e does."""
+    """No epoch up to and including e begins with a report that process p has failed."""
     return forall(E)(lambda f: given(_is_reported(s, p, f))(earlier(e, f)))
 
 
@@ -69,7 +69,7 @@ def _departs(s: State, p: Term, f: Term) -> Formula:
 
 
 def _leave_has_come(s: State, p: Term, g: Term, c: Term) -> Formula:
-    """A leave of g has come for p after epoch c."""
+    """The site of p has queued the notice that p has left group g, for some epoch after c."""
     return exists(E)(lambda e: And(earlier(c, e), s.shown(p, g, e), Not(inside(s, p, g, e))))
 
 
@@ -269,7 +269,7 @@ GUARANTEES = (
 
 
 def _stays_in_others(s: State, f: Term, g: Term, p: Term) -> Formula:
-    """A failed process stays in each group but those that have existed from the start."""
+    """A wrong version of `may_stay`, for a planted bug: only the initial groups remove a failed process."""
     return And(Or(Not(s.fails(f, p)), birth(g) != epoch_one), s.member(f, site(p)), Not(s.leaves(f, g, p)))
 
 

@@ -1,11 +1,12 @@
 """Proves that the members of a group install its views without a gap, and deliver the same messages in each.
 
-A site has an event for each running member whenever a view changes, and for each message to the group. It may hold
-these for a long time, and drops those of a membership that *lapses*. But a membership lapses as a whole, and only if
-the process has seen nothing of it. The other events enter the log in the order of their epochs.
+A site queues an event for each of its running members whenever a view changes, and for each message to the group. It
+may hold these events for a long time. It drops the events of a membership that *lapses*, which means that the process
+is removed before it was welcomed. But a membership lapses as a whole, and only if the process has seen nothing of it.
+The other events enter the process's log in the order of their epochs.
 
-So a member that moves on from a view has delivered what its site got for the group in the epochs of that view. Its site
-has ended those epochs, and so has got the same as the site of any other such member.
+So a member that moves on from a view has delivered all that its site got for the group in the epochs of that view. Its
+site has ended those epochs, and so has got the same messages as the site of any other member that moves on.
 
 Spec: `spec/groups/Groups.tla`, `spec/service/VSProperties.tla`. Paper: Birman and Joseph 1987, sections 2.4 and 3.1.
 """
@@ -71,12 +72,17 @@ def _acts_in(s: State, p: Term, g: Term, c: Term, m: Term) -> Formula:
 
 
 def _has_kept(s: State, t: Term, m: Term) -> Formula:
-    """Site t has multicast or got the message m, and has ended its epoch."""
+    """Site t has multicast or received the message m, and has ended the epoch of m."""
     return And(s.is_message(m), s.ended(t, epoch(m)), Or(s.got(t, m), And(s.sent(m), sender(m) == t)))
 
 
 def _placed(name: str, act: str, relation: str, has_acted: Callable[[State, Term, Term], Formula]) -> Invariant:
-    """Returns the invariant that a delivery, or a multicast, has the place of its epoch in the log."""
+    """Return the invariant that a process's deliveries, or its multicasts, are ordered by epoch against its view
+    changes.
+
+    `act` is the verb for the invariant's sentence, "delivers" or "multicasts". `has_acted(s, p, m)` says that p has
+    done so with m. `relation` names the relation that records which view changes came before that action.
+    """
     return Invariant(
         name,
         f"a process {act} a message after all its installs and leaves up to that epoch, and before the others",
@@ -381,7 +387,10 @@ def when_informed(t: Term, m: Term) -> list[Invariant]:
 
 
 def _delivering(sentence: str, hears: Callable[[State, Term, Term], Formula]) -> Action:
-    """Returns a planted mistake: a message comes for those running processes of a site for which `hears` holds."""
+    """Return the action Deliver with a planted bug: the wrong processes of a site get the message.
+
+    A running process p gets message m if `hears(s, p, m)` is true. `sentence` describes the bug.
+    """
     return changing(
         deliver,
         sentence,

@@ -1,8 +1,8 @@
 """Proves that each group has one sequence of views, and that a site lists only processes that it can notify.
 
-The invariants are about the agreed directories. Not every epoch has one, since all sites that knew it may have failed,
-and an excluded site may compute that of an old epoch very late. But from the epoch in which a group is created up to
-any that still has the group, each directory was computed from the one before.
+The invariants are about the directory on which the sites agree in each epoch. Not every epoch has such a directory: all
+sites that knew it may have failed, and an excluded site may compute the directory of an old epoch very late. But from
+the creation of a group up to any epoch that still has the group, each directory was computed from the one before.
 
 Spec: `spec/groups/Groups.tla`, and `OneSequenceOfViews` and `RankByAge` in `spec/service/VSProperties.tla`.
 """
@@ -50,12 +50,16 @@ def has_member(s: State, g: Term, e: Term, p: Term) -> Formula:
 
 
 def same_number(g: Term, d: Term, e: Term) -> Formula:
-    """The views of g in the two epochs have one number."""
+    """Group g has the same view number in the epochs d and e."""
     return number(agreed(d), g) == number(agreed(e), g)
 
 
 def _succeeds(s: State, g: Term, old: Term, new: Term) -> Formula:
-    """Those who stay keep their order, and are ahead of the joiners. Somebody stays, unless the view is empty."""
+    """The view of group g in the directory `new` is a valid successor of its view in the directory `old`.
+
+    The remaining members keep their order, and are ahead of the joiners. Some member remains, unless the new view is
+    empty.
+    """
     return And(
         forall(P, P)(
             lambda p, q: given(s.listed(old, g, p), s.listed(new, g, p), s.listed(new, g, q))(

@@ -1,13 +1,13 @@
-"""Proves that a joining site gets the directory in time, and that no directory is begun beside an existing one.
+"""Proves that a joining site gets the directory in time, and that no new directory is begun while one exists.
 
-The directory goes to the whole site view, so either all sites that end the epoch have it, or none has: the epoch has a
-*briefing* or not. The oldest site has been at every briefing that another site of its view has. So if it does not know
-the directory, nobody does.
+The directory is sent to the whole site view. So either all sites that end the epoch have received it, or none has. In
+the first case, the epoch has a *briefing*. The oldest site has been at every briefing that any other site of its view
+has attended. So if the oldest site does not know the directory, nobody does.
 
-A welcome that overtook the directory would be overwritten by it. But a site sends a welcome only when it knows that all
-are informed, so the directory of that epoch is in the causal past of the welcome.
+If a welcome overtook the directory, the directory would overwrite it. But a site sends a welcome only when it knows
+that the directory has been sent to all sites. So the directory of that epoch is in the causal past of the welcome.
 
-A process is proposed as a member only if its site is `due` to know the directory by the end of the epoch.
+A process is proposed as a member only if its site is sure to know the directory by the end of the epoch (`due`).
 
 Spec: `spec/groups/Groups.tla`.
 """

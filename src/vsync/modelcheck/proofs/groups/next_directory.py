@@ -1,6 +1,6 @@
-"""How site t computes the directory of epoch f from that of the epoch before.
+"""The rules by which site t computes the directory of epoch f from the directory of the previous epoch.
 
-One formula covers both a GBCAST and a site view, since an epoch may begin with any changes and with any sites.
+The same rules cover a GBCAST and a new site view, because here an epoch may begin with any changes and with any sites.
 
 Spec: `Changed`, `WithoutFailedSites`, `NextView` and `UnwelcomedIn` in `spec/groups/Groups.tla`.
 """
@@ -24,7 +24,7 @@ def may_stay(s: State, f: Term, g: Term, p: Term) -> Formula:
 
 
 def continues(s: State, t: Term, f: Term, g: Term) -> Formula:
-    """A member of g stays that has been welcomed."""
+    """Group g survives into epoch f: according to site t, some member that has already been welcomed stays in it."""
     e = previous(f)
     return exists(P)(
         lambda q: And(s.listed(directory(t, e), g, q), may_stay(s, f, g, q), Not(unwelcomed(s, t, e, g, q)))
@@ -34,7 +34,11 @@ def continues(s: State, t: Term, f: Term, g: Term) -> Formula:
 def members(
     s: State, t: Term, f: Term, stays: Callable[..., Formula] = may_stay, lasts: Callable[..., Formula] = continues
 ) -> Formula:
-    """A new group has its creator. A group that continues has those who stay and those who are added."""
+    """The directory that site t computes for epoch f has the right members in each group.
+
+    A new group has only its creator. A group that survives has the members that stay, and the processes that are added.
+    Planted bugs pass other rules for whether a member stays (`stays`) and whether a group survives (`lasts`).
+    """
     old, new = directory(t, previous(f)), directory(t, f)
 
     def belongs(g: Term, p: Term) -> Formula:
@@ -47,7 +51,10 @@ def members(
 
 
 def by_age(s: State, old: Term, f: Term, g: Term, p: Term, q: Term) -> Formula:
-    """p comes before q: old members keep their order, and joiners follow in the order of the changes."""
+    """p ranks before q in the view that group g has in epoch f, given the previous directory `old`.
+
+    Old members keep their order, and joiners follow in the order in which they were added.
+    """
     return Or(
         And(s.listed(old, g, p), s.listed(old, g, q), s.older(old, g, p, q)),
         And(Not(s.listed(old, g, q)), Or(s.listed(old, g, p), s.sooner(f, g, p, q))),
@@ -55,7 +62,10 @@ def by_age(s: State, old: Term, f: Term, g: Term, p: Term, q: Term) -> Formula:
 
 
 def ranks(s: State, t: Term, f: Term, ahead: Callable[..., Formula] = by_age) -> Formula:
-    """The members are ordered by age."""
+    """The directory that site t computes for epoch f orders the members of each group by age.
+
+    Planted bugs pass another order as `ahead`.
+    """
     old, new = directory(t, previous(f)), directory(t, f)
 
     def is_older(g: Term, p: Term, q: Term) -> Formula:
@@ -65,7 +75,11 @@ def ranks(s: State, t: Term, f: Term, ahead: Callable[..., Formula] = by_age) ->
 
 
 def numbers(s: State, t: Term, f: Term, differs: Callable[..., Formula] = lambda was, now: Not(was == now)) -> Formula:
-    """A view gets the next number if its members change."""
+    """In the directory that site t computes for epoch f, a group gets the next view number exactly if its members
+    change.
+
+    A planted bug passes another test for a change of membership as `differs`.
+    """
     old, new = directory(t, previous(f)), directory(t, f)
 
     def numbered(g: Term) -> Formula:
@@ -78,7 +92,11 @@ def numbers(s: State, t: Term, f: Term, differs: Callable[..., Formula] = lambda
 
 
 def newcomers(s: State, t: Term, f: Term) -> Formula:
-    """Those who join an existing group await a welcome, and so do those who still did."""
+    """The directory that site t computes for epoch f lists the right members as waiting for a welcome.
+
+    These are the members that join an existing group, and those that were still waiting at the end of the previous
+    epoch.
+    """
     old, new = directory(t, previous(f)), directory(t, f)
 
     def awaits(g: Term, p: Term) -> Formula:
@@ -89,7 +107,10 @@ def newcomers(s: State, t: Term, f: Term) -> Formula:
 
 
 def new_addresses(s: State, t: Term, f: Term) -> Formula:
-    """No group is created in two epochs. That matters only after the directory was lost, and begun again."""
+    """A group that site t sees created in epoch f is created in no other epoch.
+
+    This matters only after the directory was lost, and begun again.
+    """
     old, new = directory(t, previous(f)), directory(t, f)
     return if_it_knows(
         s, t, f, forall(G)(lambda g: given(number(old, g) == zero, number(new, g) != zero)(birth(g) == f))
@@ -97,5 +118,10 @@ def new_addresses(s: State, t: Term, f: Term) -> Formula:
 
 
 def if_it_knows(s: State, t: Term, f: Term, formula: Formula) -> Formula:
-    """A site that does not know the directory applies no changes to it.  Spec: AfterChanges."""
+    """Return `formula` under the condition that site t knows the directory of the epoch before f.
+
+    A site that does not know the directory applies no changes to it.
+
+    Spec: AfterChanges.
+    """
     return given(s.knows(t, previous(f)))(formula)

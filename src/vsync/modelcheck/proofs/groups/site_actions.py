@@ -51,7 +51,10 @@ from vsync.modelcheck.proofs.language import (
 
 
 def sending(s: State, m: Term) -> list[Formula]:
-    """Returns the guards of any multicast. A directory that its sender has got is among its causes."""
+    """Return the guards that a site must satisfy to multicast the packet m, whatever its kind.
+
+    One guard says that each directory packet which the sender has got is in the causal past of m.
+    """
     return [
         *(Not(s.sent(m)), s.sends(m), s.at(sender(m), epoch(m))),
         forall(M)(lambda x: given(s.is_directory(x), s.got(sender(m), x))(s.past(m, x))),
@@ -59,7 +62,7 @@ def sending(s: State, m: Term) -> list[Formula]:
 
 
 def is_present(s: State, t: Term, m: Term) -> Formula:
-    """m is of the epoch of site t.  Spec: Present."""
+    """Packet m belongs to the current epoch of site t.  Spec: Present."""
     return s.at(t, epoch(m))
 
 
@@ -74,7 +77,7 @@ def to_all(s: State, m: Term) -> Formula:
 
 
 def is_complete(s: State, t: Term, f: Term) -> Formula:
-    """Site t has multicast and delivered all that it ever does in the epoch before f, but for its GBCASTs."""
+    """Site t has finished the epoch before f: it has multicast and delivered all its packets there, except GBCASTs."""
     return forall(M)(
         lambda m: given(epoch(m) == previous(f), Not(s.is_gbcast(m)), gets(s, t, m))(
             s.sent(m), given(s.delivers(t, m))(s.got(t, m))
@@ -86,7 +89,10 @@ def is_complete(s: State, t: Term, f: Term) -> Formula:
 
 
 def _defines_agreed(s: State, t: Term, e: Term) -> Formula:
-    """If site t is the first to have a directory in epoch e, that is called `agreed`. This restricts no run."""
+    """If site t is the first to have a directory in epoch e, then `agreed(e)` is the directory of t.
+
+    This guard only defines the function `agreed`, and restricts no run.
+    """
     return Or(exists(S)(lambda u: s.knows(u, e)), agreed(e) == directory(t, e))
 
 
@@ -99,7 +105,7 @@ def _entering(s: State, t: Term, f: Term) -> list[Change]:
 
 @action("Groups!ApplySites", "site t joins: it installs its first site view, which begins epoch f", t=S, f=E)
 def join(s: State, t: Term, f: Term) -> Step:
-    """It knows no directory yet."""
+    """Let site t join the cluster in epoch f. It does not know the directory yet."""
     return Step(
         guards=[
             s.member(f, t),
@@ -111,7 +117,10 @@ def join(s: State, t: Term, f: Term) -> Step:
 
 @action("Groups!AgreeOnChanges", "a site begins the GBCAST m, with changes that it has proposed", m=M)
 def announce(s: State, m: Term) -> Step:
-    """The GBCASTs of any number of sites may end an epoch together, and a proposal may be announced many times."""
+    """Let a site multicast the GBCAST m, with membership changes that the site has proposed.
+
+    The GBCASTs of any number of sites may end an epoch together, and a proposal may be announced many times.
+    """
 
     def was_informed(u: Term) -> Formula:
         return exists(E)(lambda d: And(earlier(d, epoch(m)), s.briefed(sender(m), d), s.member(d, u)))
@@ -127,7 +136,11 @@ def announce(s: State, m: Term) -> Step:
 
 
 def _were_proposed(s: State, t: Term, f: Term) -> list[Formula]:
-    """Returns the guards that each change comes from a site that had proposed it in the epoch before f."""
+    """Return the guards that each change with which epoch f begins has a cause in the previous epoch.
+
+    A creation or an addition must be in a GBCAST that site t delivers. A leave must have been pending, and a process
+    that is reported as failed must have failed.
+    """
     e = previous(f)
 
     def announced(g: Term, p: Term) -> Formula:
@@ -145,13 +158,21 @@ def _is_listed_next(s: State, f: Term, p: Term, g: Term) -> Formula:
 
 
 def is_vain(s: State, t: Term, f: Term, p: Term, g: Term) -> Formula:
-    """As site t enters epoch f, g removes its process p before that is welcomed.  Spec: Vain."""
+    """As site t enters epoch f, its process p is removed from group g without ever having been welcomed.
+
+    Spec: Vain.
+    """
     e = previous(f)
     return And(site(p) == t, inside(s, p, g, e), unwelcomed(s, t, e, g, p), Not(_is_listed_next(s, f, p, g)))
 
 
 def _showing(s: State, t: Term, f: Term) -> list[Change]:
-    """Returns what changes for the processes of site t as it enters epoch f.  Spec: AllShown."""
+    """Return the changes by which site t, on entering epoch f, queues the new views and leaves for its processes.
+
+    The changes also record which memberships continue, and which have ended before their welcome.
+
+    Spec: AllShown.
+    """
     e = previous(f)
 
     def has_event(p: Term, g: Term) -> Formula:
@@ -171,7 +192,11 @@ def _showing(s: State, t: Term, f: Term) -> list[Change]:
 
 @action("Groups!ReplaceDirectory", "site t applies the changes, or the site view, with which epoch f begins", t=S, f=E)
 def apply(s: State, t: Term, f: Term) -> Step:
-    """It withdraws its additions of a failed process. A creation by that process was ahead of the failure."""
+    """Let site t enter epoch f, and compute that epoch's directory.
+
+    The site withdraws its proposals to add a process whose failure begins the epoch. A proposal to create a group for
+    that process is not lost, because it was announced no later than the failure.
+    """
     e = previous(f)
 
     def has_departed(u: Term, p: Term) -> Formula:
@@ -206,18 +231,22 @@ def _briefing(t: Term, m: Term) -> list[Change]:
 
 
 def from_oldest(s: State, m: Term) -> Formula:
-    """The oldest site sends m.  Spec: Informs."""
+    """The sender of packet m is the oldest site of the view.  Spec: Informs."""
     return sender(m) == oldest(epoch(m))
 
 
 def reports_departed(s: State, m: Term) -> Formula:
-    """m says who has departed.  Spec: ToldDeparted."""
+    """The directory packet m lists exactly the processes that its sender remembers as failed.  Spec: ToldDeparted."""
     return forall(P)(lambda p: s.reports(m, p) == s.departed(sender(m), p))
 
 
 @action("Groups!TellDirectory", "the oldest site sends the directory to all, in the packet m", m=M)
 def tell_directory(s: State, m: Term) -> Step:
-    """If it does not know the directory, it begins an empty one. If it has heard a welcome, it may send anything."""
+    """Let the oldest site send the directory to all sites, in the packet m.
+
+    If the site does not know the directory, it begins an empty one. If the site has already heard a welcome in this
+    epoch, the action lets it send any directory.
+    """
     t, e = sender(m), epoch(m)
     own = directory(t, e)
     empty = And(forall(G)(lambda g: number(own, g) == zero), forall(G, P)(lambda g, p: Not(s.listed(own, g, p))))
@@ -235,13 +264,16 @@ def tell_directory(s: State, m: Term) -> Step:
 
 
 def takes_directory(s: State, t: Term, m: Term) -> Formula:
-    """Site t takes the directory in m, unless it has one.  Spec: Taken."""
+    """Site t adopts the directory in packet m, unless t already knows the directory of that epoch.  Spec: Taken."""
     return Or(s.knows(t, epoch(m)), directory(t, epoch(m)) == carried(m))
 
 
 @action("Groups!Inform", "site t receives the directory, in the packet m", t=S, m=M)
 def inform(s: State, t: Term, m: Term) -> Step:
-    """If it takes the directory, that overwrites any welcome that it has heard before."""
+    """Let site t receive the directory, in the packet m.
+
+    If t did not know the directory yet, this overwrites the welcomes that t has already heard in this epoch.
+    """
     return Step(
         guards=[
             *(s.is_directory(m), *receiving(s, t, m), takes_directory(s, t, m)),
@@ -268,7 +300,12 @@ def all_informed(s: State, m: Term) -> Formula:
 
 
 def has_seen(s: State, m: Term) -> Formula:
-    """A process of the sender has installed a view since each of those that m welcomes last joined.  Spec: HasSeen."""
+    """The sender of the welcome m has a process that has already seen the newcomers in a view.
+
+    For each welcomed process, that view must belong to the process's current membership, and not to an earlier one.
+
+    Spec: HasSeen.
+    """
     t = sender(m)
 
     def seen(g: Term, p: Term, q: Term, c: Term) -> Formula:
@@ -280,7 +317,7 @@ def has_seen(s: State, m: Term) -> Formula:
 
 @action("Groups!Welcome", "a site welcomes newcomers, in the packet m", m=M)
 def welcome(s: State, m: Term) -> Step:
-    """It has heard its own welcome at once."""
+    """Let a site multicast the welcome m. The sender hears its own welcome at once."""
     return Step(
         guards=[
             s.is_welcome(m),
@@ -296,5 +333,8 @@ def welcome(s: State, m: Term) -> Step:
 
 @action("Groups!ReceiveWelcome", "site t receives the welcome m", t=S, m=M)
 def receive_welcome(s: State, t: Term, m: Term) -> Step:
-    """That the directory comes first is no guard here: it follows from causal order."""
+    """Let site t receive the welcome m.
+
+    No guard requires that the directory has arrived first, because that follows from causal order.
+    """
     return Step(guards=[s.is_welcome(m), *receiving(s, t, m)], changes=_hearing(s, t, m))

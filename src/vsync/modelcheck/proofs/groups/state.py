@@ -1,13 +1,19 @@
 """The state of the system of groups, and formulas about it that actions and invariants share.
 
-Epoch e lasts from the e-th element of `Groups!agreed` to the next. A site that crashes just takes no more steps, and
-one that is excluded may stay in its last epoch for ever.
+Epoch e lasts from the e-th element of `Groups!agreed` to the next. A site that crashes just takes no more steps, and an
+excluded site may stay in its last epoch for ever.
 
-As in the multicast system, what is fixed once and for all is rigid: the changes that begin an epoch, the contents of a
-packet, and the directory that a site has in an epoch. The step that fixes a value has a guard that says which it is. So
-is all that the multicast layer does in the whole run, such as `delivers`: this lets `system` state its guarantees.
+As in the multicast system, a value that never changes once it is chosen is modelled as rigid, that is, as fixed in
+advance. Examples are the changes that begin an epoch, the contents of a packet, and the directory that a site has in an
+epoch. The step that would choose a value has a guard that says which value it must be. Everything that the multicast
+layer does in the whole run, such as `delivers`, is rigid too. This lets `system` state that layer's guarantees as
+assumptions.
 
-An install or a leave is named by its group and its epoch. Its view is the one in the directory of the process's site.
+An install or a leave is identified by its group and its epoch. Its view is the one in the directory of the process's
+site.
+
+In the formulas, t and u are sites, p and q are processes, g is a group, m is a packet, and c, d, e and f are epochs.
+The docstring of the package defines the other terms.
 
 Spec: `spec/checks/proofs/GroupsTie.tla` repeats runs of `spec/groups/Groups.tla` on the relations that are no ghosts.
 """
@@ -133,7 +139,10 @@ def informed(s: State, t: Term, u: Term) -> Formula:
 
 
 def unwelcomed(s: State, t: Term, e: Term, g: Term, p: Term) -> Formula:
-    """As far as site t knows in epoch e, or knew at its end, p awaits its welcome to g.  Spec: unwelcomed."""
+    """Process p is still waiting for its welcome to group g, as far as site t has heard in epoch e.
+
+    Spec: unwelcomed.
+    """
     return And(s.newcomer(directory(t, e), g, p), Not(s.heard(t, e, g, p)))
 
 
@@ -156,16 +165,22 @@ def same_members(s: State, one: Term, other: Term, g: Term) -> Formula:
 
 
 def view_is_held(s: State, p: Term, g: Term, e: Term) -> Formula:
-    """This install or leave waits for p.  Spec: waiting."""
+    """The install or leave of group g in epoch e is queued for process p, and has been neither handed over nor dropped.
+
+    Spec: waiting.
+    """
     return And(s.shown(p, g, e), Not(s.lapsed(p, g, e)), Not(s.told(p, g, e)))
 
 
 def concerns(s: State, p: Term, m: Term) -> Formula:
-    """m is for p by name, or through a membership that has not lapsed.  Spec: Recipients, Spared."""
+    """Message m is addressed to process p by name, or through a group from which p was not removed before its welcome.
+
+    Spec: Recipients, Spared.
+    """
     e = epoch(m)
     return Or(s.names(m, p), exists(G)(lambda g: And(s.addressed(m, g), inside(s, p, g, e), Not(s.lapsed(p, g, e)))))
 
 
 def message_is_held(s: State, p: Term, m: Term) -> Formula:
-    """The delivery of m waits for p.  Spec: waiting."""
+    """Message m is queued for process p, and has been neither delivered nor dropped.  Spec: waiting."""
     return And(s.arrived(p, m), Not(s.delivered(p, m)), concerns(s, p, m))

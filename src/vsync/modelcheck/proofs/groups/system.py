@@ -1,8 +1,8 @@
 """The system of groups: its actions, its axioms, and what it assumes of the multicasts between sites.
 
-What the multicast layer does is rigid. For a run of the whole stack it is what that layer has done by the end of the
-run: `multicast_layer` says how to read it from a state of the multicast system. The solver then checks that each
-assumption follows from the guarantees of an earlier link.
+The behaviour of the multicast layer is fixed in advance. For a run of all protocols together, it is what that layer has
+done by the end of the run. `multicast_layer` reads this from a state of the multicast system. The solver then checks
+that each assumption follows from the guarantees of an earlier proof.
 
 Spec: `spec/checks/proofs/PRGroups.tla`.
 """
@@ -64,9 +64,10 @@ _RIGID = State({relation.name: relation.z3 for relation in RELATIONS if relation
 
 
 def multicast_layer(s: State) -> State:
-    """Returns what the multicast layer has done, given its state. Its processes are the sites.
+    """Define this system's relations about the multicast layer, in terms of a state `s` of the multicast system.
 
-    `epoch`, `sender`, `to`, `first` and `past` are the same there. That layer knows nothing of the contents of packets.
+    The processes of the multicast system are the sites here. `epoch`, `sender`, `to`, `first` and `past` have the same
+    names in both systems. The multicast system knows nothing of the contents of packets.
     """
     return State(
         {
@@ -141,7 +142,7 @@ OLDEST = "no site has been in the site view for longer than its first"
 
 
 def _alike(s: State, one: Term, other: Term) -> Formula:
-    """The two directories have the same views and the same newcomers."""
+    """The two directories have the same views, and the same members that wait for a welcome."""
     same_newcomers = forall(G, P)(lambda g, p: s.newcomer(one, g, p) == s.newcomer(other, g, p))
     same_views = forall(G)(lambda g: And(number(one, g) == number(other, g), same_members(s, one, other, g)))
     return And(same_views, same_newcomers)
@@ -192,7 +193,7 @@ def _axioms(s: State) -> dict[str, Formula]:
 
 
 def reaches_all(s: State, m: Term) -> Formula:
-    """m is a directory, and each site that ends its epoch has it by then."""
+    """Packet m carries the directory, and each site that ends the epoch of m has sent or received m by then."""
     e = epoch(m)
     return And(s.is_directory(m), forall(S)(lambda t: given(s.member(e, t), s.ends(t, e))(gets(s, t, m))))
 
@@ -235,7 +236,7 @@ SYSTEM = Proof(
         **dict.fromkeys(("spell", "shown", "told"), _first_member),
         "known": lambda e: exists(S)(lambda t: _first_site(t, e)),
         "lived": lambda p, e: _first_site(site(p), e),
-        # No step changes these two. They are names for formulas about rigid relations.
+        # No step changes these two relations. They are only names for formulas about rigid relations.
         "briefing": _has_briefing,
         "due": _is_due,
     },

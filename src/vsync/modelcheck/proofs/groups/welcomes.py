@@ -1,7 +1,7 @@
-"""Proves that a member continues into each view that anybody installs, so that a group has no gap in its history.
+"""Proves that an existing member continues into each view that anybody installs, so that a group's history has no gap.
 
-A joiner installs its first view only after its welcome. That comes from a process that has installed this view or a
-later one. So the first process to get as far as a view is no joiner: it comes from the view before.
+A joiner installs its first view only after its welcome. The welcome is sent only when some process has installed this
+view or a later one. So the first process to reach a view is not a joiner, but a member of the view before.
 
 Spec: `MayWelcome` in `spec/groups/Groups.tla`, `SomebodyGoesOn` in `spec/service/VSProperties.tla`.
 """
@@ -40,12 +40,12 @@ from vsync.modelcheck.proofs.language import Formula, Invariant, State, Term, ex
 
 
 def _is_passed(s: State, g: Term, d: Term) -> Formula:
-    """Somebody has installed a view of g of a later epoch than d."""
+    """Some process has installed a view of group g that belongs to an epoch later than d."""
     return exists(P, E)(lambda q, c: And(installs(s, q, g, c), earlier(d, c)))
 
 
 def _is_seen(s: State, g: Term, p: Term, e: Term) -> Formula:
-    """Somebody has installed a view of g since p last joined before the end of epoch e."""
+    """Some process has installed a view of group g since p's latest join, counting only the joins up to epoch e."""
     return forall(E)(lambda d: given(earlier(d, e), Not(s.listed(agreed(d), g, p)))(_is_passed(s, g, d)))
 
 

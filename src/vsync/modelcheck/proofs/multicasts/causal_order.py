@@ -1,14 +1,15 @@
 """Proves causal order: a destination delivers a message after those of its causes that it delivers at all.
 
-A message names only its direct predecessors, with the destinations that must wait for them (`after`). That is enough
-because a cause that is not named for a destination is delivered there, or is a cause of a later cause for the same
-destination (`Covered`). Among finitely many causes, a latest undelivered one is therefore named.
+A message names only its direct predecessors, each with the destinations that must wait for it (`after`). Suppose that a
+cause is not named for a destination. Then that cause is already delivered there, or it precedes a later cause with the
+same destination (`Covered`). There are finitely many causes, so a latest undelivered cause is always named, and naming
+the direct predecessors is enough.
 
-A process names only messages that it holds. So the proof also needs that piggybacking brings a process all unstable
-causes of what it delivers (`SeenIsHeld`), which `virtual_synchrony` uses, too.
+A process names only messages that it holds. So the proof must also show that piggybacking brings a process all unstable
+causes of what it delivers (`SeenIsHeld`). `virtual_synchrony` uses that result too.
 
-All this is about one epoch. A GBCAST waits for nothing by name. Instead it always travels with all its unstable causes,
-so a destination that has nothing left to deliver has delivered them (`NothingLeftSuffices`).
+All this is about one epoch. A GBCAST does not wait for named predecessors. Instead, it always travels with all its
+unstable causes. So a destination that has nothing left to deliver has delivered those causes (`NothingLeftSuffices`).
 
 Spec: `spec/multicast/CbcastLists.tla`. Paper: Birman and Joseph 1987, sections 3.1 and 3.2.
 """
@@ -45,12 +46,19 @@ BASICS = ("ToldInOrder", "EpochsInOrder", "SentInView", "DeliveredInView", "Mess
 
 
 def _with_causes(s: State, m: Term, x: Term, present: Formula) -> Formula:
-    """The cause x of m is `present`, or is stable, or goes wherever m goes while m is no GBCAST."""
+    """If x is a cause of message m in the same epoch, then x accompanies m, or does not need to.
+
+    `present` is the formula that x accompanies m, for example in the same packet. x need not if it is stable, or if m
+    is no GBCAST and every destination of m is also a destination of x.
+    """
     return given(cause(s, m, x))(Or(present, stable(s, x), And(Not(s.gbcast(m)), within(s, m, x))))
 
 
 def _open(s: State, p: Term, y: Term) -> Formula:
-    """p has seen y, which is of its epoch, and has not closed that. Afterwards its context is of no use."""
+    """Message y is in the causal past of p, and belongs to p's current epoch, which p has not closed.
+
+    After closing an epoch, p multicasts nothing more in it, so the predecessors that p has recorded no longer matter.
+    """
     return And(s.seen(p, y), s.during(p, epoch(y)), Not(s.closing(p, epoch(y))))
 
 
@@ -162,7 +170,7 @@ def _later(s: State, z: Term, y: Term) -> Formula:
 
 
 def _missing(s: State, p: Term, m: Term, y: Term) -> Formula:
-    """y is a cause of m for p that p has not delivered."""
+    """Message y is a cause of m in the same epoch and is addressed to p, but p has not delivered y."""
     return And(cause(s, m, y), s.to(y, p), Not(s.delivered(p, y)))
 
 

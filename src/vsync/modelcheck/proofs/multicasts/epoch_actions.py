@@ -1,6 +1,8 @@
 """The actions of the multicast system that close an epoch and deliver its GBCASTs, in small and in large views.
 
-A Close and a handover are one kind of packet here. The two variants differ in when a member may settle.
+A member closes an epoch by sending the messages that it holds. That packet is a Close in a small view and a handover in
+a large view, but the proof treats both alike. The two variants differ in when a member may *settle*, that is, announce
+that its part of the exchange is done.
 
 Spec: `spec/multicast/Gbcast.tla`.
 """
@@ -54,7 +56,10 @@ from vsync.modelcheck.proofs.sorts import P, V
 
 
 def tells_all(s: State, p: Term, e: Term, audience: Callable[[Term], Formula], held: Messages) -> list[Change]:
-    """The changes when p closes epoch e, and sends the audience all that it holds of the view.  Spec: TellAll."""
+    """Return the changes by which p closes epoch e, and sends `audience` the messages `held` that are of the same view.
+
+    Spec: TellAll.
+    """
 
     def in_packet(q: Term, f: Term, x: Term) -> Formula:
         return And(q == p, f == e, view(x) == view_of(e))
@@ -90,7 +95,10 @@ def multicast_alone(s: State, m: Term) -> Step:
 
 
 def reaches_contacts(s: State, p: Term, e: Term, audience: Term) -> Formula:
-    """The audience has the destinations of p's own messages of the epoch, as far as p holds them.  Spec: Contacts."""
+    """`audience` includes every destination of the messages that p has multicast in epoch e and still holds.
+
+    Spec: Contacts.
+    """
     return forall(M, P)(lambda x, q: given(s.received(p, x), sender(x) == p, epoch(x) == e, s.to(x, q))(audience(q)))
 
 
@@ -103,7 +111,7 @@ def close(s: State, p: Term, e: Term, audience: Term) -> Step:
 
 
 def listens_in_epoch(s: State, p: Term, q: Term, e: Term) -> Formula:
-    """p has not been told that q is excluded."""
+    """p accepts the packets of q for epoch e, because p has not been told of a view that excludes q."""
     return listens(s, p, q, view_of(e))
 
 
@@ -123,20 +131,27 @@ def receive_close(s: State, p: Term, q: Term, e: Term) -> Step:
 
 
 def has_closes(s: State, p: Term, e: Term) -> Formula:
-    """If the view is small, p has the Close of each member.  Spec: MaySettle."""
+    """If epoch e is in a small view, p has received every member's Close packet for that epoch.  Spec: MaySettle."""
     return forall(P)(lambda q: given(Not(s.large(view_of(e))), s.member(view_of(e), q))(s.closes(p, q, e)))
 
 
 def awaits_nobody(s: State, p: Term, e: Term) -> Formula:
-    """If the view is large, all to whom p has handed over have taken that.  Spec: MaySettle."""
+    """If epoch e is in a large view, p's handover (its closing packet) has arrived at everybody to whom p sent it.
+
+    Spec: MaySettle.
+    """
     return forall(P)(lambda q: given(s.large(view_of(e)), s.addressed(p, e, q))(s.closes(q, p, e)))
 
 
 @action("Gbcast!Settle", "p has every Close of epoch e, or its handovers are taken, and it says so", p=P, e=E)
 def settle(s: State, p: Term, e: Term) -> Step:
-    """If p is the last to do so, the ghosts record the outcome: all members are staying, and all numbers are kept.
+    """Let p announce that it has finished exchanging the messages of epoch e.
 
-    A flush may have recorded an outcome before, since p may be excluded without knowing it. `prior` is then replaced.
+    If p is the last member to do so, the ghost relations record the outcome. All members may now end the epoch
+    (`staying`), and all ABCAST numbers count for the final order (`kept`).
+
+    p may be excluded without knowing it, and the others' flush may already have recorded an outcome. In that case, the
+    final order `prior` is replaced.
     """
     last = Definition(
         "last",
@@ -184,12 +199,14 @@ def receive_all_settled(s: State, p: Term, q: Term, e: Term) -> Step:
 
 
 def in_turn(s: State, p: Term, e: Term, m: Term) -> Formula:
-    """p holds m, which is a GBCAST for it of epoch e.  Spec: InTurn."""
+    """p holds message m, and m is a GBCAST of epoch e that is addressed to p.  Spec: InTurn."""
     return And(s.received(p, m), s.gbcast(m), epoch(m) == e, s.to(m, p))
 
 
 def delivers_in_turn(s: State, p: Term, e: Term, order: Callable[[Term, Term], Formula]) -> Change:
-    """The change of `first` when p delivers the GBCASTs of epoch e in this order."""
+    """Return the change to the delivery order (the relation `first`) when p delivers the GBCASTs of epoch e in
+    `order`.
+    """
     return grow(
         "first",
         lambda q, x, y: And(q == p, in_turn(s, p, e, y), Or(s.delivered(p, x), And(in_turn(s, p, e, x), order(x, y)))),

@@ -1,13 +1,15 @@
-"""The invariants that make the members that may end an epoch hold the same things, for any kind of thing.
+"""Builds the invariants which show that all members hold the same items at the end of an epoch.
 
-The flush carries two kinds: messages, and the numbers of ABCASTs. The argument is the same for both. A process that was
-told of view k accepts things only from members of k. So whatever it has of earlier views, some member that continues
-into k had before it was told of k (`FromEachOther`). That member's Flush carried it, unless it was stable, or everybody
-had it from an earlier flush (`Carried`). And a member sends Ready only when it has all those Flushes (`Heard`).
+The flush carries two kinds of items, called `things` here: messages, and the numbers of ABCASTs. The argument is the
+same for both. A process that was told of view k accepts items only from members of k. So each item of an earlier view
+that the process has was held by some continuing member, before that member was told of k (`FromEachOther`). That
+member's Flush carried the item, unless the item was stable, or everybody had it from an earlier flush (`Carried`). And
+a member sends Ready only when it has all those Flush packets (`Heard`).
 
-A flush need not carry anything of an epoch that all have settled, because each destination has it from its sender. A
-sender adds nothing to an epoch after its Close, which has all that a destination lacks (`Handed`, `Taken`). In a small
-view the destination settles only when it has that packet, and in a large one the sender waits for that (`Everywhere`).
+A flush need not carry the items of an epoch that all members have settled, because each destination has them from their
+sender. A sender adds nothing to an epoch after its Close, and that packet has all that a destination lacks (`Handed`,
+`Taken`). In a small view, the destination settles only when it has the packet. In a large view, the sender settles only
+when the packet has arrived (`Everywhere`).
 
 Spec: `spec/multicast/Flush.tla`, `spec/multicast/Gbcast.tla`.
 """
@@ -19,17 +21,26 @@ from vsync.modelcheck.proofs.multicasts.state import E, M, continuing, epoch, in
 from vsync.modelcheck.proofs.sorts import P, V, before
 
 VIEWS = ("ToldInOrder", "Marks", "Complete")
-"""The invariants of `flush` about views alone, on which these rest, together with EndedWhenComplete."""
+"""The names of the invariants of `flush` that are about views alone.
+
+The invariants of this module follow from these and from `EndedWhenComplete`.
+"""
 
 
 def exchange(
     things: str, *, held: str, got: str, had: str, packet: str, carried: str, handed: str, because: tuple[str, ...]
 ) -> tuple[list[Invariant], Invariant]:
-    """Returns the invariants for one kind of thing, and the lemma that follows. Their names begin with `things`.
+    """Return the invariants, and the resulting lemma, which show that a flush gives all members the same items.
 
-    The other arguments name relations: what a process holds, has ever held, and had before it was told of a view; what
-    the packet of a multicast brings, and what a Flush and a Close carry. `because` has further reasons. The caller
-    adds the invariant `Retained`: a process keeps what others may need.
+    `things` names the kind of item, "Messages" or "Numbers", and is the prefix of each invariant's name. `because`
+    names further invariants that the solver needs. The other arguments name the relations for that kind of item:
+
+    - `held`: a process holds the item now.
+    - `got`: a process holds the item, or has held it.
+    - `had`: a process got the item before it was told of a view.
+    - `packet`, `carried` and `handed`: the item is in the packet of a multicast, in a Flush, or in a Close.
+
+    The caller must add an invariant named `things` + "Retained", which says that a process keeps what others may need.
     """
     what = things.lower()
 
@@ -115,10 +126,15 @@ def exchange(
 def handover(
     things: str, *, made: str, got: str, handed: str, holds: tuple[str, ...], late: tuple[str, ...]
 ) -> list[Invariant]:
-    """Returns the invariants by which each destination has the things of an epoch that all have settled.
+    """Return the invariants which show that each destination has the items of an epoch once all members have settled
+    it.
 
-    `made` names the relation that says which things exist. `holds` is why a sender holds what a destination lacks, and
-    `late` is why a destination needs no Close that comes after the end of its epoch.
+    `things` names the kind of item, "Messages" or "Numbers". `made`, `got` and `handed` name the relations which say
+    that an item exists, that a process has got it, and that a Close packet has it.
+
+    `holds` and `late` name invariants that the solver needs. Those in `holds` show that a sender still holds what a
+    destination lacks. Those in `late` show that a destination does not need a Close that arrives after the end of its
+    epoch.
     """
     what = things.lower()
 

@@ -286,7 +286,9 @@ GUARANTEES = (
 
 
 def _forwarding(sentence: str, chosen: Callable[[State, Term, Term], Formula]) -> Action:
-    """Returns a planted mistake: the Flush of a process has only the chosen messages."""
+    """Return the action Forward with a planted bug: the Flush packet has only the messages for which `chosen` is
+    true.
+    """
 
     def carried(s: State, p: Term, k: Term) -> Change:
         [right] = [change for change in forward.step(s, p, k).changes if change.relation == "carried"]

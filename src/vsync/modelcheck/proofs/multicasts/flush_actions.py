@@ -47,7 +47,7 @@ Messages = Callable[[Term], Formula]
 
 
 def gets(s: State, p: Term, these: Messages) -> list[Change]:
-    """The changes when p comes to hold these messages."""
+    """Return the changes by which process p adds the messages in the set `these` to those that it holds."""
     return [
         grow("received", lambda q, x: And(q == p, these(x))),
         grow("got", lambda q, x: And(q == p, these(x))),
@@ -56,7 +56,10 @@ def gets(s: State, p: Term, these: Messages) -> list[Change]:
 
 
 def learns(s: State, p: Term, copies: Messages, numbers: Messages) -> list[Change]:
-    """The changes when p comes to hold these copies with their numbers, and to know these numbers."""
+    """Return the changes by which process p learns the sequence numbers of the ABCASTs in the set `numbers`.
+
+    `copies` is the set of ABCASTs of which p gets a copy that includes the number.
+    """
     return [
         grow("copy", lambda q, x: And(q == p, copies(x))),
         grow("knows", lambda q, x: And(q == p, numbers(x))),
@@ -66,7 +69,9 @@ def learns(s: State, p: Term, copies: Messages, numbers: Messages) -> list[Chang
 
 
 def drops(s: State, p: Term, messages: Messages, numbers: Messages) -> list[Change]:
-    """The changes when p drops these messages, and with them what it knows of these numbers."""
+    """Return the changes by which p discards `messages`, and forgets the sequence numbers of the ABCASTs in
+    `numbers`.
+    """
     return [
         become("received", lambda q, x: And(s.received(q, x), Not(And(q == p, messages(x))))),
         become("copy", lambda q, x: And(s.copy(q, x), Not(And(q == p, messages(x))))),
@@ -76,12 +81,16 @@ def drops(s: State, p: Term, messages: Messages, numbers: Messages) -> list[Chan
 
 
 def enters(s: State, p: Term, e: Term) -> Change:
-    """The change when e becomes the epoch of p."""
+    """Return the change that makes e the current epoch of process p."""
     return become("during", lambda q, d: Or(And(q == p, d == e), And(q != p, s.during(q, d))))
 
 
 def start_staying(s: State, stays: Callable[[Term, Term], Formula]) -> list[Change]:
-    """The changes of the ghosts when these members become staying in these epochs."""
+    """Return the changes to the ghost relations when members become entitled to end an epoch (become *staying*).
+
+    `stays(q, e)` says that this happens to member q for epoch e. The changes also record which messages of the epoch q
+    has got at this point, and which of those q is able to deliver.
+    """
 
     def has_all_for(q: Term, m: Term) -> Formula:
         return forall(M)(lambda x: given(cause(s, m, x), s.to(x, q))(s.got(q, x)))
@@ -99,7 +108,7 @@ def crash(s: State, p: Term) -> Step:
 
 
 def listens_to_sender(s: State, p: Term, m: Term) -> Formula:
-    """p has not been told that the sender of m is excluded."""
+    """p accepts message m, because p has not been told of a view that excludes the sender of m."""
     return listens(s, p, sender(m), view(m))
 
 
@@ -152,13 +161,17 @@ def receive_flush(s: State, p: Term, q: Term, k: Term) -> Step:
 
 
 def has_flushes(s: State, p: Term, k: Term) -> Formula:
-    """p has Flush for view k from all members that continue into it.  Spec: HasFlushes."""
+    """p has received the Flush packet for view k from every member that continues into that view.  Spec: HasFlushes."""
     return forall(P)(lambda q: given(s.listed(p, k, q), s.senior(k, q))(s.flushes(p, q, k)))
 
 
 @action("Flush!Confirm", "p has Flush for view k from all continuing members, and sends Ready", p=P, k=V)
 def confirm(s: State, p: Term, k: Term) -> Step:
-    """If p is the last to do so, the ghosts record the outcome of the flush for the epochs before view k."""
+    """Let p send Ready for view k, once it has all Flush packets.
+
+    If p is the last member to do so, the ghost relations record the outcome of the flush for the epochs before view k.
+    The outcome says who may end those epochs, which ABCAST numbers survive, and what the final order is.
+    """
     completes = Definition(
         "completes",
         (V,),
@@ -179,7 +192,8 @@ def confirm(s: State, p: Term, k: Term) -> Step:
         (M,),
         lambda x: And(s.numbered(x), Or(stable(s, x), exists(P)(lambda q: And(inside(s, q, k), s.learned(q, x))))),
     )
-    # The ABCASTs without a surviving number that m is, or waits for. The latest of them determines the place of m.
+    # held_by(m, u): u is an ABCAST whose number does not survive, and m is u or waits for u. The latest such u
+    # determines the position of m in the final order.
     held_by = Definition(
         "held_by", (M, M), lambda m, u: And(s.ordered(u), Not(keeps(u)), Or(u == m, And(keeps(m), cause(s, m, u))))
     )
@@ -216,7 +230,7 @@ def receive_ready(s: State, p: Term, q: Term, k: Term) -> Step:
 
 
 def has_readies(s: State, p: Term, k: Term) -> Formula:
-    """p has Ready for view k from all members that continue into it.  Spec: HasReadies."""
+    """p has received the Ready packet for view k from every member that continues into that view.  Spec: HasReadies."""
     return forall(P)(lambda q: given(s.listed(p, k, q), s.senior(k, q))(s.readies(p, q, k)))
 
 
@@ -231,12 +245,20 @@ def heard_all_settle(s: State, p: Term, e: Term) -> Formula:
 
 
 def closed(s: State, p: Term, e: Term, k: Term) -> Formula:
-    """p knows that all have settled its epoch e, or that the flush of view k is complete.  Spec: Closed."""
+    """p may end epoch e, because it knows that all members have settled e, or that the flush for view k is complete.
+
+    Spec: Closed.
+    """
     return Or(heard_all_settle(s, p, e), And(ahead(s, p, k), has_readies(s, p, k)))
 
 
 def no_epoch_to_end(s: State, p: Term) -> Formula:
-    """p holds no GBCAST of its epoch, and no message of a later epoch of its view.  Spec: InstallNext."""
+    """p has no epoch to end before it installs the next view.
+
+    This means that p holds no GBCAST of its current epoch, and no message of a later epoch of its view.
+
+    Spec: InstallNext.
+    """
     return forall(M)(
         lambda m: given(s.received(p, m), s.at(p, view(m)), Not(s.ended(p, epoch(m))))(
             s.during(p, epoch(m)), Not(s.gbcast(m))
@@ -258,7 +280,10 @@ def nothing_deliverable(s: State, p: Term) -> Formula:
     e=E,
 )
 def advance(s: State, p: Term, j: Term, k: Term, e: Term) -> Step:
-    """e is the first epoch of view j."""
+    """Let p install its next view j, and enter e, which is the first epoch of j.
+
+    The flush for view k must be complete. k is j, or a later view.
+    """
     return Step(
         guards=[
             Not(s.crashed(p)),
@@ -282,15 +307,18 @@ def advance(s: State, p: Term, j: Term, k: Term, e: Term) -> Step:
 
 
 def only_stable(s: State, p: Term, gone: Term, lost: Term) -> Formula:
-    """p forgets only stable messages of its view."""
+    """Each message in `gone`, the set that p forgets, is a stable message of p's current view that p holds."""
     return forall(M)(lambda x: given(gone(x))(s.received(p, x), s.at(p, view(x)), stable(s, x)))
 
 
 def only_acknowledged(s: State, p: Term, gone: Term, lost: Term) -> Formula:
-    """Until p is told of a later view, it does not learn that an ABCAST was delivered in a flush.
+    """While p knows of no later view, it forgets an ABCAST only if no destination delivered it during a flush.
 
-    A blocked process acknowledges nothing, and afterwards only to members of a complete view. In a large view that
-    is because Install clears what it had to tell the others.  Spec: Acknowledgements.
+    `gone` is the set of messages that p forgets. p cannot learn of a delivery in a flush, because a flushing process
+    acknowledges nothing, and afterwards acknowledges only to members of a complete view. In a large view, the reason is
+    that Install clears the acknowledgements that the process had yet to send.
+
+    Spec: Acknowledgements.
     """
     return forall(M, P)(
         lambda x, q: given(gone(x), s.ordered(x), s.to(x, q), unblocked(s, p, view(x)))(s.in_time(q, x))
@@ -298,7 +326,12 @@ def only_acknowledged(s: State, p: Term, gone: Term, lost: Term) -> Formula:
 
 
 def keeps_numbers(s: State, p: Term, gone: Term, lost: Term) -> Formula:
-    """p keeps a source for the number of each unstable message that it holds.  Spec: NamesNumber."""
+    """p does not forget the sequence number of an unstable ABCAST that it holds.
+
+    `lost` is the set of messages whose numbers p forgets.
+
+    Spec: NamesNumber.
+    """
     return forall(M)(lambda x: given(lost(x), s.received(p, x))(stable(s, x)))
 
 

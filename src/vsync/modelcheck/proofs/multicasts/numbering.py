@@ -1,9 +1,11 @@
-"""Proves that until an epoch is closed all deliver its ABCASTs in the order of their numbers, and skip none.
+"""Proves that all members deliver an epoch's ABCASTs in the order of their numbers, until the epoch is closed.
 
-Each destination proposes a number greater than all that it has seen, and the sender chooses one that is at least as
-great as every proposal. A message is delivered after all messages that have, or may get, a smaller number. While
-ABCASTs of a process have no numbers, it multicasts only to their destinations. So a message with a number never waits
-for one without, and the numbers agree with causal order.
+No member skips an ABCAST in that order. Each destination proposes a number greater than all that it has seen, and the
+sender chooses a number that is at least as great as every proposal. A message is delivered after all messages that
+have, or may get, a smaller number.
+
+While a process has ABCASTs without a number, it multicasts only to the destinations of those ABCASTs. So a message with
+a number never waits for one without, and the numbers agree with causal order.
 
 Spec: `spec/multicast/Abcast.tla`. Paper: Birman and Joseph 1987, section 3.1.
 """

@@ -1,4 +1,4 @@
-"""The actions of the multicast system that begin, number and deliver messages.
+"""The actions of the multicast system that send a multicast, give an ABCAST its number, and deliver messages.
 
 Spec: `spec/multicast/CbcastLists.tla`, `spec/multicast/Abcast.tla`.
 """
@@ -46,7 +46,7 @@ from vsync.modelcheck.proofs.sorts import P, V
 
 
 def ticks(p: Term, n: Term) -> Change:
-    """The change when the clock of p advances to n, unless it is beyond."""
+    """Return the change that advances the logical clock of process p to n, unless the clock is already past n."""
     return grow("clock", lambda q, k: And(q == p, at_most(k, n)))
 
 
@@ -54,7 +54,13 @@ def ticks(p: Term, n: Term) -> Change:
 
 
 def piggybacks(s: State, m: Term) -> Formula:
-    """m carries all unstable messages of its sender, or none if they all go wherever m goes.  Spec: Carried."""
+    """The packet of message m piggybacks all unstable messages of the view that its sender holds.
+
+    Alternatively, the packet may piggyback nothing, if each of those messages is itself addressed to every destination
+    of m.
+
+    Spec: Carried.
+    """
 
     def unstable(x: Term) -> Formula:
         return And(s.received(sender(m), x), view(x) == view(m), Not(stable(s, x)))
@@ -71,7 +77,10 @@ def own(s: State, m: Term, x: Term) -> Formula:
 
 
 def may_begin(s: State, m: Term) -> Formula:
-    """The sender's ABCASTs without a number go wherever m goes.  Spec: MayBegin."""
+    """m may be multicast, because it goes only to destinations of each of its sender's ABCASTs that lack a number.
+
+    Spec: MayBegin.
+    """
     return forall(M)(lambda x: given(own(s, m, x), s.ordered(x), Not(s.numbered(x)))(within(s, m, x)))
 
 
@@ -81,12 +90,21 @@ def at_once(s: State, m: Term) -> Formula:
 
 
 def waits_for_none_of_its_own(s: State, m: Term) -> Formula:
-    """The sender delivers m at once only if nothing in its context is for itself.  Spec: Settled."""
+    """If m is a CBCAST that its sender delivers at once, the sender has no earlier message that it must deliver first.
+
+    Spec: Settled.
+    """
     return given(at_once(s, m))(forall(M)(lambda x: Not(s.context(sender(m), x, sender(m)))))
 
 
 def is_next_multicast(s: State, m: Term) -> list[Formula]:
-    """The guards of a multicast of any kind: m has the epoch, past, context and clock of its sender.  Spec: Stamp."""
+    """Return the guards that all kinds of multicast share, which say that m is the next message of its sender.
+
+    The attributes of a message are fixed in advance. So the guards require that m's epoch, causal past, predecessors
+    and stamp match the sender's current state.
+
+    Spec: Stamp.
+    """
     p = sender(m)
     return [
         Not(s.crashed(p)),
@@ -139,7 +157,7 @@ def begin(s: State, m: Term) -> Step:
 
 
 def above_clock(s: State, p: Term, m: Term) -> Formula:
-    """The proposal of p for m is greater than its clock."""
+    """The sequence number that p proposes for the ABCAST m is greater than p's logical clock."""
     return Not(s.clock(p, proposal(p, m)))
 
 
@@ -159,7 +177,7 @@ def propose(s: State, p: Term, m: Term) -> Step:
 
 
 def all_proposed(s: State, m: Term) -> Formula:
-    """All destinations have proposed a number for m, and none a greater one than it gets."""
+    """Every destination has proposed a sequence number for the ABCAST m, and m's final number is at least as great."""
     return forall(P)(lambda q: given(s.to(m, q))(s.proposed(q, m), at_most(proposal(q, m), number(m))))
 
 
@@ -232,7 +250,12 @@ def release(s: State, m: Term) -> Step:
 
 
 def merged(s: State, p: Term, m: Term, y: Term, q: Term) -> Formula:
-    """After p has delivered m, its next message has to wait for y at q.  Spec: the context in Complete."""
+    """After p has delivered m, p's next multicast must wait for message y at destination q.
+
+    This formula merges the predecessors that m names into those that p has already recorded (its context).
+
+    Spec: the context in Complete.
+    """
     mine = s.context(p, y, q)
     told = Or(And(s.after(m, y, q), Not(s.to(m, q))), And(y == m, s.to(m, q)))
     named = Or(y == m, exists(P)(lambda r: s.after(m, y, r)))
@@ -267,7 +290,12 @@ def deliver_at_once(s: State, p: Term, m: Term) -> Step:
 
 
 def has_least_place(s: State, p: Term, m: Term) -> Formula:
-    """m comes before the other ABCASTs that wait at p, by their numbers or p's proposals.  Spec: OwnPlace."""
+    """The ABCAST m has the lowest sequence number of all ABCASTs that wait for delivery at p.
+
+    If p does not know the final number of another ABCAST, p's own proposal counts in its place.
+
+    Spec: OwnPlace.
+    """
     return forall(M)(
         lambda x: given(waiting(s, p, x), s.ordered(x), x != m)(
             given(s.knows(p, x))(by_number(m, x)),
@@ -289,7 +317,13 @@ def deliver_by_number(s: State, p: Term, m: Term) -> Step:
 
 
 def has_least_final_place(s: State, p: Term, m: Term, k: Term) -> Formula:
-    """Of what p can deliver, m is first: by known numbers, and then by clocks. No CBCAST is left.  Spec: FinalPlace."""
+    """At the end of an epoch, m is the next ABCAST that p must deliver.
+
+    No CBCAST is left to deliver, and m comes first among the deliverable ABCASTs. Those with a known number come first,
+    in the order of their numbers. The others follow in the order of their senders' clocks.
+
+    Spec: FinalPlace.
+    """
     return forall(M)(
         lambda x: given(waiting(s, p, x), deliverable(s, p, x), x != m)(
             rivals(s, m, x),

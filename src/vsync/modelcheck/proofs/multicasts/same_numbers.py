@@ -1,10 +1,14 @@
 """Proves that the members that may end an epoch know the same numbers of the ABCASTs addressed to them.
 
-The flush carries numbers as it carries messages, so `exchange` applies again, provided that no process forgets the
-number of an unstable message. When the first flush with a member of a view becomes complete, `kept` records the numbers
-that survive. A flush for an earlier view may become complete later, and then adds staying members that have since been
-excluded. They know the same numbers, because the others had their Flushes before they stopped listening to them
-(`HeardIsKept`). When all have settled an epoch, every destination has every number, and all are kept.
+The flush carries numbers as it carries messages, so the argument in `exchange` applies again, provided that no process
+forgets the number of an unstable message.
+
+The relation `kept` records the numbers that survive an epoch. It is set when the first flush that includes a member of
+the epoch's view becomes complete. A flush for an earlier view may become complete later. It then lets further members
+end the epoch, although they have since been excluded. These excluded members know the same numbers, because the
+remaining members received their Flush packets before they began to ignore them (`HeardIsKept`).
+
+When all members have settled an epoch, every destination has every number, and all numbers are kept.
 
 Spec: `spec/multicast/Abcast.tla`.
 """
@@ -49,20 +53,23 @@ EXCHANGE, ALIKE = exchange(
 
 
 def _with_numbers(s: State, m: Term, x: Term, present: Formula) -> Formula:
-    """The ABCAST x that precedes m is `present` with its number, or is stable, or goes wherever m goes.
+    """If x is an ABCAST that causes m in the same epoch, then x accompanies m with its number, or does not need to.
 
-    This does not hold for a GBCAST, which may begin before the ABCASTs of its sender have their numbers.
+    `present` is the formula that x accompanies m with its number. x need not if it is stable, or if every destination
+    of m is also a destination of x.
+
+    Nothing is required if m is a GBCAST, which may be multicast before its sender's ABCASTs have their numbers.
     """
     return given(Not(s.gbcast(m)), cause(s, m, x), s.ordered(x))(Or(present, stable(s, x), within(s, m, x)))
 
 
 def _dispensable(s: State, x: Term) -> Formula:
-    """No flush has to carry x: it is stable, or all have settled its epoch."""
+    """No flush has to carry message x, because x is stable, or all members have settled its epoch."""
     return Or(stable(s, x), s.all_settled(epoch(x)))
 
 
 def _spread(s: State, k: Term, x: Term) -> Formula:
-    """The flush of view k is complete, and all its members from the view of x have got x."""
+    """The flush for view k is complete, and every member of k that was in the earlier view of message x has got x."""
     have_it = forall(P)(lambda q: given(s.member(k, q), s.member(view(x), q))(s.got(q, x)))
     return And(s.complete(k), before(view(x), k), have_it)
 

@@ -1,18 +1,22 @@
 """Proves the guarantees of the service, and the conditions of its actions (see `service_clauses`).
 
-The earlier links speak of processes that have ended an epoch, and of messages that they have delivered. The service
-also binds processes that are merely not excluded, and orders messages that a process has yet to deliver.
+The earlier proofs speak of processes that have ended an epoch, and of messages that these have delivered. The service
+also makes promises about processes that are merely not excluded, and orders messages that a process has yet to deliver.
 
-Call a process *bound* in an epoch if it is not excluded, or is staying, or has ended the epoch. That includes every
-survivor, and every process that delivers a GBCAST of the epoch, even an excluded one. Once one member is staying, all
-bound members are (`SurvivorsStay`). Each staying destination is then able to deliver what a bound process has seen
-(`SeenIsOwed`), and does so before it ends the epoch.
+Call a process *bound* in an epoch if it is not excluded, or is staying (may end the epoch), or has ended the epoch.
+This includes every survivor, and every process that delivers a GBCAST of the epoch, even an excluded one. Once one
+member is staying, all bound members are (`SurvivorsStay`). Each staying destination is then able to deliver what a
+bound process has seen (`SeenIsOwed`), and does so before it ends the epoch.
 
-A relation has no cycle if a strict order contains it. All three orders are by epoch, with the GBCASTs at the end of
-theirs. They differ in the rest of an epoch. `GbcastOrder` needs only causes there. `TotalOrder` adds the order of the
-ABCASTs: by number until a member is staying, and by `prior` from then on. A message that no bound process has seen is
-first at none of them, and causes nothing that one has seen, so it can be put last. `UniformOrder` is alike, with all
-processes in place of the bound ones, and without causes.
+Three guarantees say that a relation between messages has no cycle. For each, the proof gives a strict order that
+contains the relation. All three orders sort messages by epoch, and put the GBCASTs at the end of their epoch. The code
+calls this the order by *cuts*. The orders differ in how they sort the other messages of an epoch:
+
+- `GbcastOrder` needs only causal order.
+- `TotalOrder` adds the order of the ABCASTs: by number until a member is staying, and by `prior` from then on. A
+  message that no bound process has seen is put last. This is safe because no bound process has delivered that message,
+  or seen anything that it causes.
+- `UniformOrder` is like `TotalOrder`, but with all processes in place of the bound ones, and without causal order.
 
 Spec: `spec/service/Service.tla`.
 """
@@ -52,28 +56,42 @@ from vsync.modelcheck.proofs.sorts import P
 
 
 def _bound(s: State, p: Term, m: Term) -> Formula:
-    """What p has seen of the epoch of m binds the others."""
+    """The other members must deliver what p has seen in the epoch of message m.
+
+    This applies if p is a survivor of m's view, or may end m's epoch, or has ended it.
+    """
     return Or(survives(s, p, m), s.staying(p, epoch(m)), s.ended(p, epoch(m)))
 
 
 def _by_cuts(s: State, a: Term, b: Term) -> Formula:
-    """a is of an earlier epoch than b; or of the same, b is a GBCAST, and a is none or has an older sender."""
+    """Message a comes before message b because of their epochs, or because a GBCAST ends its epoch.
+
+    Either a is of an earlier epoch, or b is a GBCAST of the same epoch. If both are GBCASTs of one epoch, the one with
+    the older sender comes first.
+    """
     return Or(earlier(epoch(a), epoch(b)), And(epoch(a) == epoch(b), s.gbcast(b), given(s.gbcast(a))(tie(a, b))))
 
 
 def _between_cuts(s: State, a: Term, b: Term) -> Formula:
-    """a and b are of one epoch, and neither is a GBCAST."""
+    """Messages a and b are of the same epoch, and neither is a GBCAST."""
     return And(epoch(a) == epoch(b), Not(s.gbcast(a)), Not(s.gbcast(b)))
 
 
 def _in_survivors_order(s: State, a: Term, b: Term) -> Formula:
-    """Of two ABCASTs of one epoch, a comes first: by `prior` if a member is staying, and otherwise by number."""
+    """a and b are ABCASTs of the same epoch, and the survivors deliver a before b.
+
+    Once some member may end the epoch, the epoch's final order `prior` decides. Until then, the sequence numbers
+    decide.
+    """
     closed = exists(P)(lambda r: s.staying(r, epoch(a)))
     return And(rivals(s, a, b), Or(And(closed, s.prior(a, b)), And(Not(closed), plainly_before(s, a, b))))
 
 
 def _through_abcasts(s: State, a: Term, b: Term) -> Formula:
-    """a is or causes an ABCAST that comes before another, which is or causes b."""
+    """Message a precedes message b by way of two ABCASTs u and w, of which the survivors deliver u first.
+
+    a is u or a cause of u, and w is b or a cause of b.
+    """
     return exists(M, M)(
         lambda u, w: And(
             s.sent(u), Or(u == a, cause(s, u, a)), _in_survivors_order(s, u, w), Or(w == b, cause(s, b, w))
@@ -82,12 +100,17 @@ def _through_abcasts(s: State, a: Term, b: Term) -> Formula:
 
 
 def _leads_to(s: State, a: Term, b: Term) -> Formula:
-    """Within one epoch, a chain of causes and of ABCASTs in their order leads from a to b."""
+    """Within one epoch, message a must precede message b, by causal order combined with the order of the ABCASTs."""
     return Or(cause(s, b, a), _through_abcasts(s, a, b))
 
 
 def _unseen_last(s: State, a: Term, b: Term, in_epoch: Formula) -> Formula:
-    """The order by cuts, and between them by `in_epoch`. What no bound process has seen comes last, by causes."""
+    """Message a comes before message b in the strict order with which `TotalOrder` and `GbcastOrder` are proved.
+
+    The messages that some bound process has seen (see `_bound`) come first. They are sorted by epoch, with the GBCASTs
+    at the end of each. For two other messages of one epoch, the formula `in_epoch` decides. All remaining messages come
+    last, in causal order.
+    """
 
     def seen(m: Term) -> Formula:
         return exists(P)(lambda p: And(s.seen(p, m), _bound(s, p, m)))
@@ -99,7 +122,10 @@ def _unseen_last(s: State, a: Term, b: Term, in_epoch: Formula) -> Formula:
 
 
 def _undelivered_last(s: State, a: Term, b: Term) -> Formula:
-    """The order of uniform messages, with those that no process has delivered moved to its end."""
+    """Message a comes before message b in the strict order with which `UniformOrder` is proved.
+
+    This is the order of the uniform messages, except that messages which no process has delivered come last.
+    """
 
     def delivered(m: Term) -> Formula:
         return exists(P)(lambda p: And(s.delivered(p, m), s.to(m, p)))
@@ -391,7 +417,10 @@ FACTS: dict[str, Callable[..., Sequence[Invariant]]] = {
     "End": _of_ending,
     **dict.fromkeys(("DeliverAtOnce", "NextByNumber", "NextOfRest"), _of_delivering),
 }
-"""For each action that installs, multicasts or delivers, the condition of the service's action."""
+"""The facts to prove for each action that installs, multicasts or delivers.
+
+They say that the corresponding action of `Service.tla` is allowed at that point.
+"""
 
 PROOF = link(
     SYSTEM,

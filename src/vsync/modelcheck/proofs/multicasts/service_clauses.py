@@ -1,11 +1,13 @@
 """The formulas of `Service.tla`, written with the relations of the multicast system.
 
-Each has the name and the shape of its original, and uses no variable that is a ghost. There are two differences:
+Each formula has the name and the shape of its original, and uses no ghost variable. There are two differences:
 
-- The system has no step that agrees on a view, so a process counts as excluded only once somebody has been told of a
-  view without it. That is later than in Service, which makes more processes survivors, and the clauses stronger.
-- First-order logic has no recursion. A relation is acyclic if each nonempty set has an element to which none of its
-  elements leads. That is stated for the set `subset`, about which nothing is assumed, and so it holds for every set.
+- The system has no step that agrees on a view. So a process counts as excluded only once somebody has been told of a
+  view without it. This is later than in `Service.tla`, so more processes count as survivors, and the formulas are
+  stronger.
+- First-order logic has no recursion, so it cannot define a cycle directly. But a relation is acyclic if each nonempty
+  set has an element without an incoming edge from that set. The formulas state this for the set `subset`. Nothing is
+  assumed about that set, so the result holds for every set.
 
 Spec: `spec/service/Service.tla`. A test has TLC compare the guarantees with their originals.
 """
@@ -23,17 +25,20 @@ def excluded(s: State, p: Term) -> Formula:
 
 
 def survives(s: State, p: Term, m: Term) -> Formula:
-    """p is not excluded, or has completed the view of m.  Spec: Survives."""
+    """p counts as a survivor of the view of message m: p is not excluded, or has installed a later view.
+
+    Spec: Survives.
+    """
     return Or(Not(excluded(s, p)), s.left(p, view(m)))
 
 
 def is_kept(s: State, m: Term) -> Formula:
-    """No destination has installed a later view without delivering m.  Spec: Kept."""
+    """Message m has not been lost: no destination has installed a later view without delivering m.  Spec: Kept."""
     return forall(P)(lambda q: given(s.to(m, q), s.left(q, view(m)))(s.delivered(q, m)))
 
 
 def is_first(s: State, p: Term, a: Term, b: Term) -> Formula:
-    """p has delivered a, and had not delivered b by then, although b is for p.  Spec: First."""
+    """p has delivered message a without having delivered b before it, although b is addressed to p.  Spec: First."""
     return And(s.to(b, p), s.delivered(p, a), a != b, Not(s.first(p, b, a)))
 
 
@@ -56,29 +61,44 @@ def is_uniform(s: State, m: Term) -> Formula:
 
 
 def atomicity(s: State) -> Formula:
-    """Spec: Atomicity."""
+    """If the sender of a message survives the view, no destination leaves that view without delivering the message.
+
+    Spec: Atomicity.
+    """
     return forall(M)(lambda m: given(s.sent(m), survives(s, sender(m), m))(is_kept(s, m)))
 
 
 def agreement(s: State) -> Formula:
-    """Spec: Agreement."""
+    """If a survivor has delivered a message, no destination leaves the message's view without delivering it.
+
+    Spec: Agreement.
+    """
     return forall(M, P)(lambda m, p: given(s.sent(m), s.to(m, p), s.delivered(p, m), survives(s, p, m))(is_kept(s, m)))
 
 
 def uniform_agreement(s: State) -> Formula:
-    """Spec: UniformAgreement."""
+    """If any process has delivered a uniform message, no destination leaves the message's view without delivering it.
+
+    Spec: UniformAgreement.
+    """
     return forall(M, P)(lambda m, p: given(is_uniform(s, m), s.to(m, p), s.delivered(p, m))(is_kept(s, m)))
 
 
 def causal_order(s: State) -> Formula:
-    """Spec: CausalOrder."""
+    """A process delivers a message only after all causes of that message that are addressed to the process.
+
+    Spec: CausalOrder.
+    """
     return forall(M, M, P)(
         lambda a, b, p: given(s.sent(a), s.sent(b), s.past(b, a), s.to(b, p))(Not(is_first(s, p, b, a)))
     )
 
 
 def causes_kept(s: State) -> Formula:
-    """Spec: CausesKept."""
+    """If a survivor has multicast or delivered a message, no destination leaves a view without a cause from that view.
+
+    Spec: CausesKept.
+    """
     return forall(M, M, P)(
         lambda a, b, p: given(
             s.sent(a), s.sent(b), s.past(b, a), Or(p == sender(b), s.delivered(p, b)), survives(s, p, a)
@@ -104,24 +124,30 @@ def _gbcast_order_edge(s: State, a: Term, b: Term) -> Formula:
 
 
 total_order = Acyclic(M, _is_chosen, _total_order_edge)
-"""Spec: TotalOrder."""
+"""Causal order and the order in which survivors deliver ABCASTs and GBCASTs together have no cycle.
+
+Spec: TotalOrder.
+"""
 
 gbcast_order = Acyclic(M, _is_chosen, _gbcast_order_edge)
-"""Spec: GbcastOrder."""
+"""Causal order and the order of deliveries relative to GBCASTs together have no cycle.  Spec: GbcastOrder."""
 
 uniform_order = Acyclic(
     M,
     lambda s, m: And(s.subset(m), is_uniform(s, m)),
     lambda s, a, b: exists(P)(lambda p: And(s.to(a, p), is_first(s, p, a, b))),
 )
-"""Spec: UniformOrder."""
+"""The orders in which all processes, even failed ones, deliver uniform messages together have no cycle.
+
+Spec: UniformOrder.
+"""
 
 
 # ---------------------------------------------------------------------------------------- conditions of actions
 
 
 def is_next_view(s: State, p: Term, k: Term) -> Formula:
-    """Of the views after that of p and up to k, only k contains p.  Spec: IsNextView."""
+    """k is the next view for p to install: the first view after p's current one that contains p.  Spec: IsNextView."""
     return forall(V)(lambda j: And(Not(s.at(p, j)), Not(s.left(p, j)), Not(before(k, j)), s.member(j, p)) == (j == k))
 
 

@@ -1,14 +1,19 @@
 """The state of the multicast system, and formulas about it that actions and invariants share.
 
-What is fixed once and for all is rigid: the members of a view, the attributes of a message, its number and the
-proposals for it. A step that fixes such a value has a guard that says which value it must be, and no step reads it
-earlier. So each run of the protocol is a run of this system, with the values that it ends up with.
+A value that never changes once it is chosen is modelled as rigid, that is, as fixed in advance. Examples are the
+members of a view, the attributes of a message, its number, and the proposals for that number. The step that would
+choose such a value has a guard that says which value it must be, and no step reads the value earlier. So each run of
+the protocol is a run of this system, in which the rigid values are those that the run eventually chooses.
 
-A view is a sequence of epochs, and the epochs of all views have one order. A member may end an epoch in two ways: all
-members have settled it, or the flush of a later view is complete. Either way the member is then `staying`, and most
-invariants do not ask which it was. A process that installs a view also ends the epochs that it has never entered.
+A view is a sequence of epochs, and the epochs of all views have one order. A member may end an epoch for two reasons:
+all members have settled the epoch, or the flush of a later view is complete. In both cases the member is called
+`staying`, and most invariants do not depend on the reason. A process that installs a view also ends the epochs that it
+has never entered.
 
 There is no network. A packet that was sent may arrive at any time, any number of times, or never.
+
+In the formulas, p and q are processes, m and x are messages, k is a view, and e is an epoch. The docstring of the
+package defines the other terms.
 
 Spec: `spec/checks/proofs/MulticastTie.tla` defines each relation that is no ghost in terms of
 `spec/multicast/Gbcast.tla`.
@@ -136,17 +141,23 @@ def unblocked(s: State, p: Term, k: Term) -> Formula:
 
 
 def active(s: State, p: Term, e: Term) -> Formula:
-    """p is in epoch e, and neither closes it nor has been told of a later view.  Spec: ~ Frozen."""
+    """p is working normally in epoch e: p has not closed the epoch, and has not been told of a later view.
+
+    Spec: ~ Frozen.
+    """
     return And(s.during(p, e), Not(s.closing(p, e)), unblocked(s, p, view_of(e)))
 
 
 def listens(s: State, p: Term, q: Term, k: Term) -> Formula:
-    """p accepts packets of view k from q: it was told of no view from k on without q.  Spec: ~ FromExcluded."""
+    """p accepts packets of view k from q, because q is in every view from k on that p has been told of.
+
+    Spec: ~ FromExcluded.
+    """
     return forall(V)(lambda i: given(s.known(p, i), Not(before(i, k)))(s.listed(p, i, q)))
 
 
 def inside(s: State, p: Term, k: Term) -> Formula:
-    """p accepts nothing from processes that view k has excluded: it was told of k, or is in no earlier view."""
+    """p accepts nothing from the processes that view k excludes, because p was told of k or is in no earlier view."""
     return Or(s.known(p, k), Not(s.senior(k, p)))
 
 
@@ -154,12 +165,15 @@ def inside(s: State, p: Term, k: Term) -> Formula:
 
 
 def stable(s: State, m: Term) -> Formula:
-    """All destinations have delivered m. A process for which Stable holds knows that."""
+    """All destinations have delivered m.
+
+    The specification's `Stable` is true at a process that knows this.
+    """
     return forall(P)(lambda d: given(s.to(m, d))(s.delivered(d, m)))
 
 
 def within(s: State, m: Term, x: Term) -> Formula:
-    """Each destination of m is one of x."""
+    """Every destination of message m is also a destination of message x."""
     return forall(P)(lambda d: given(s.to(m, d))(s.to(x, d)))
 
 
@@ -169,17 +183,17 @@ def cause(s: State, m: Term, x: Term) -> Formula:
 
 
 def waiting(s: State, p: Term, m: Term) -> Formula:
-    """p holds the CBCAST or ABCAST m, which is for it and of its epoch, and has not delivered it."""
+    """m is a CBCAST or ABCAST of p's current epoch that is addressed to p, and p holds m but has not delivered it."""
     return And(s.received(p, m), Not(s.gbcast(m)), s.during(p, epoch(m)), s.to(m, p), Not(s.delivered(p, m)))
 
 
 def deliverable(s: State, p: Term, m: Term) -> Formula:
-    """p has delivered all that m waits for there.  Spec: Deliverable."""
+    """p has delivered every message that m names as a predecessor at p.  Spec: Deliverable."""
     return forall(M)(lambda x: given(s.after(m, x, p))(s.delivered(p, x)))
 
 
 def causes_delivered(s: State, p: Term, m: Term) -> Formula:
-    """p has delivered all causes of m that are for p and of the epoch of m."""
+    """p has delivered every cause of m that is addressed to p and is of the same epoch as m."""
     return forall(M)(lambda x: given(cause(s, m, x), s.to(x, p))(s.delivered(p, x)))
 
 
@@ -192,22 +206,31 @@ def at_most(n: Term, k: Term) -> Formula:
 
 
 def precedes(n: Term, m: Term, k: Term, x: Term) -> Formula:
-    """m with number n comes before x with number k.  Spec: Precedes, of two Places."""
+    """Message m with number n comes before message x with number k. A fixed order of the messages breaks ties.
+
+    Spec: Precedes, of two Places.
+    """
     return Or(less(n, k), And(n == k, tie(m, x)))
 
 
 def by_number(m: Term, x: Term) -> Formula:
-    """m comes before x by their numbers."""
+    """The ABCAST m comes before the ABCAST x in the order of their sequence numbers."""
     return precedes(number(m), m, number(x), x)
 
 
 def by_clock(m: Term, x: Term) -> Formula:
-    """m comes before x by the clocks of their senders."""
+    """Message m comes before message x in the order of their senders' logical clocks at the time of the multicast."""
     return precedes(stamp(m), m, stamp(x), x)
 
 
 def plainly_before(s: State, m: Term, x: Term) -> Formula:
-    """m comes before x for a process that knows all numbers: by number, and then by clock.  Spec: FinalPlace."""
+    """At the end of an epoch, a process that knows all sequence numbers delivers the ABCAST m before x.
+
+    ABCASTs with a number come first, in the order of their numbers. The others follow in the order of their senders'
+    clocks.
+
+    Spec: FinalPlace.
+    """
     return Or(
         And(s.numbered(m), given(s.numbered(x))(by_number(m, x))),
         And(Not(s.numbered(m)), Not(s.numbered(x)), by_clock(m, x)),

@@ -1,8 +1,8 @@
 """The multicast system: its actions, its axioms, and what it assumes of the site views.
 
-The sequence of views is rigid. For a run of the whole stack it is the sequence that the sites have decided by the end
-of the run: `decided_views` says how to read it from a state of the proof `site_views`. What is decided or installed
-there stays so, and therefore the last state of a run has every view that a process was told of.
+The sequence of views is fixed in advance. For a run of all protocols together, it is the sequence that the sites have
+decided by the end of the run. `decided_views` reads that sequence from a state of the proof `site_views`. A view that
+is decided or installed there stays so. The last state of a run therefore has every view that a process was told of.
 
 Spec: `spec/checks/proofs/PRMulticasts.tla`.
 """
@@ -49,7 +49,7 @@ from vsync.modelcheck.proofs.sorts import FIRST, VIEW_AXIOMS, P, V, before, view
 
 
 def decided_views(s: State) -> State:
-    """Returns the views as the multicast system sees them, given a state of the site views."""
+    """Define the multicast system's relations about views, in terms of a state `s` of the proof `site_views`."""
 
     def member(k: Term, p: Term) -> Formula:
         return exists(W)(lambda w: And(s.decided(w), view_number(w) == k, has_site(w, p)))
@@ -58,7 +58,9 @@ def decided_views(s: State) -> State:
         return exists(W)(lambda w: And(s.decided(w), before(view_number(w), k), has_site(w, p)))
 
     def listed(p: Term, k: Term, q: Term) -> Formula:
-        """The view that p has installed under number k has q. If it has installed none, the decided one has."""
+        """Site q is in the view with number k that p has installed, or in the decided view k if p has installed
+        none.
+        """
         return Or(
             exists(W)(lambda w: And(s.installed(p, w), view_number(w) == k, has_site(w, q))),
             And(forall(W)(lambda w: given(s.installed(p, w))(view_number(w) != k)), member(k, q)),

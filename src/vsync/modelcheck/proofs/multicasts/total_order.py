@@ -1,12 +1,16 @@
 """Proves total order across views: all processes deliver ABCASTs in one order, as far as they continue.
 
-After a flush, a member delivers what remains: of the messages that wait for nothing, first those with known numbers,
-and then the others by clocks. A message with a number may wait for one without, and members have different messages, so
-it is not obvious that they agree. The ghost `prior` is the order on which they do. It sorts ABCASTs by the latest one
-without a kept number among them and their causes, and then by number. The whole order is by epoch, and then by `prior`.
+After a flush, a member delivers its remaining ABCASTs. Among those that wait for no other message, it takes first the
+ones with known numbers, and then the others in the order of their senders' clocks. It is not obvious that the members
+agree, because they have different messages, and a message with a number may wait for one without.
 
-When all have settled an epoch, `prior` is simply by number and then by clock. A member that a flush has made staying
-before that already knew all numbers for it, so its order does not change (`PlainIfInformed`).
+The ghost relation `prior` is the order on which they do agree. For each ABCAST, consider the ABCAST itself and its
+causes, and take the latest of these whose number has not survived the flush. `prior` sorts by that message first, and
+then by number. The whole order is by epoch, and then by `prior`.
+
+When all members have settled an epoch, `prior` is simply the order by number and then by clock. A flush may have
+allowed a member to end the epoch before that. Such a member already knew the numbers of all ABCASTs addressed to it, so
+its order does not change (`PlainIfInformed`).
 
 Spec: `spec/multicast/Abcast.tla`. Paper: Birman and Joseph 1987, section 3.1.
 """
@@ -46,27 +50,34 @@ CLOSING = ("PriorWhenClosed", "KeptWhenClosed")
 
 
 def in_order(s: State, m: Term, x: Term) -> Formula:
-    """m comes before x in the one order of all ABCASTs: by epoch, and within an epoch by `prior`."""
+    """m comes before x in the total order of all ABCASTs, which sorts by epoch and then by the epoch's final order."""
     return Or(earlier(epoch(m), epoch(x)), And(epoch(m) == epoch(x), s.prior(m, x)))
 
 
 def placed(s: State, m: Term) -> Formula:
-    """The number of m decides its place: m is released, or it is kept with all its causes."""
+    """The sequence number alone decides the position of the ABCAST m in the total order.
+
+    This is so if m is uniform and its sender has released it for delivery. It is also so if the numbers of m and of all
+    ABCASTs that cause m have survived the end of the epoch.
+    """
     causes_kept = forall(M)(lambda u: given(cause(s, m, u), s.ordered(u))(s.kept(u)))
     return Or(s.released(m), And(s.kept(m), causes_kept))
 
 
 def in_uniform_order(s: State, m: Term, x: Term) -> Formula:
-    """m comes before x in the one order of uniform ABCASTs: in an epoch, those that their numbers place come first.
+    """m comes before x in the total order of the uniform ABCASTs.
 
-    `prior` would not do, since it may misplace a message that only crashed processes have delivered.
+    The order is by epoch. Within an epoch, the messages whose number alone decides their position (see `placed`) come
+    first, by number. The others follow in the epoch's final order `prior`.
+
+    `prior` alone would not do, because it may misplace a message that only crashed processes have delivered.
     """
     in_view = Or(And(placed(s, m), by_number(m, x)), And(Not(placed(s, x)), Or(placed(s, m), s.prior(m, x))))
     return Or(earlier(epoch(m), epoch(x)), And(epoch(m) == epoch(x), in_view))
 
 
 def is_order(s: State, precedes: Callable[[State, Term, Term], Formula]) -> Formula:
-    """The relation is a strict partial order of the ABCASTs."""
+    """The relation `precedes` is a strict partial order of the ABCASTs."""
     return And(
         forall(M)(lambda m: Not(precedes(s, m, m))),
         forall(M, M, M)(
@@ -266,7 +277,7 @@ LEMMAS = (
 
 
 def _of_the_rest(p: Term, m: Term, k: Term) -> Sequence[Invariant]:
-    """What holds when p delivers m in a closed epoch."""
+    """Return the facts to prove for the step in which p delivers the remaining ABCAST m at the end of an epoch."""
     return [
         Invariant(
             "InFlush",

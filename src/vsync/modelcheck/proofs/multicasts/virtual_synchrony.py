@@ -1,9 +1,12 @@
 """Proves virtual synchrony, and that no destination skips a cause, not even one of an earlier view.
 
-A member that is staying in an epoch is `able` to deliver a message if it holds the message and all its causes for the
-member, and it ends the epoch only when it has delivered all of these. What one staying member has seen, it has
-got with all its causes unless they are stable (`causal_order`). So have the other staying members (`flush`), and
-therefore each destination among them is able to deliver it.
+Consider the members that are *staying* in an epoch, which means that they may end it. Such a member is `able` to
+deliver a message if it holds the message, and all of the message's causes that are addressed to the member. It ends the
+epoch only when it has delivered all messages that it is able to.
+
+Suppose that one staying member has seen a message. Then it has got the message and all its causes, unless they are
+stable (`causal_order`). The other staying members have got the same messages (`flush`). So each destination among them
+is able to deliver the message.
 
 Spec: `spec/multicast/CbcastLists.tla`, `spec/service/ListProperties.tla`. Paper: Birman and Joseph 1987, sections 2.4
 and 3.1.
