@@ -1,12 +1,12 @@
-"""The decisions of access control. Each fails closed: an error, or an answer that is none, refuses.
+"""The decisions of access control. Each fails closed: an error, or a result that is no decision, means a refusal.
 
-A request is either the application's, which has to pass the filters, or a tool's *upkeep*, which they do not see: an
-expiry, a release, an abort. Refusing upkeep would protect nothing, and leave something taken for ever. The members tell
-the two apart by the sender, the body and their replicated state (``Entries.upkeep``, ``Attachments.check``). No request
-carries a mark for it, which any sender could set.
+A request of the application has to pass the filters. A tool's housekeeping request (*upkeep*), such as an expiry, a
+release or an abort, bypasses them. Refusing upkeep would protect nothing, and would leave a lock or another resource
+taken forever. The members recognize upkeep by its sender, its body and their replicated state (``Entries.upkeep``,
+``Attachments.check``). Requests have no flag for upkeep, because any sender could set such a flag.
 
-Python takes most objects for true, also a coroutine that nobody has awaited, or a method that nobody has called. So a
-check that was meant to say no would admit everybody. Every answer therefore goes through ``is_yes``.
+Python treats most objects as true, even a coroutine that nobody has awaited, or a method that nobody has called. So a
+check that was meant to say no would admit everybody. Every result therefore goes through ``is_yes``.
 
 Paper: Birman and Joseph 1987, sections 3.10 and 4 (filters).
 """
@@ -24,20 +24,30 @@ from vsync.types import Address
 
 
 def is_yes(answer: object) -> bool:
-    """Whether an access check has given a true answer. Raises ``Refused`` if it has not decided."""
+    """Return whether the result of an access check grants access.
+
+    Raises ``Refused`` if ``answer`` is no decision, such as a function or a generator, which Python would treat as
+    true.
+    """
     if inspect.isgenerator(answer) or inspect.isroutine(answer):
         raise Refused(f"an access check returned a {type(answer).__name__}, which is no answer: return True or False")
     return bool(finished(answer))
 
 
 def lets_pass(filter: Callable[[Any], object], subject: object) -> bool:
-    """Ask a filter. It need not decide at all, so None is no objection; any other answer has to be true."""
+    """Call a filter with ``subject``, and return whether the filter accepts it.
+
+    A filter accepts by returning a true value. It also accepts by returning None, because a filter need not decide.
+    """
     answer = call_synchronously(filter, subject)
     return answer is None or is_yes(answer)
 
 
 def passes_filters(filters: Iterable[Callable[[Request], object]], request: Request) -> bool:
-    """Return whether a request is to be served, or a filter has answered it. Raises ``Refused`` if one refuses it."""
+    """Run the filters on a request, and return whether the request should go on to its handler.
+
+    Returns False if a filter has answered the request itself. Raises ``Refused`` if a filter rejects the request.
+    """
     for each in filters:
         if not lets_pass(each, request):
             raise Refused("a filter refused the request")
@@ -47,7 +57,11 @@ def passes_filters(filters: Iterable[Callable[[Request], object]], request: Requ
 
 
 def check_credentials(required: str, shown: str, *, is_admitted: bool = True) -> None:
-    """Raise ``Refused`` unless a process that asks for the state of a service could join it."""
+    """Raise ``Refused`` unless a process that asks for a service's state would be allowed to join the service.
+
+    The credentials that the process has ``shown`` must equal the ``required`` ones, if the service requires any.
+    ``is_admitted`` is the result of the service's own check of joiners.
+    """
     if (required and shown != required) or not is_admitted:
         raise Refused("the service needs credentials, and these are missing or wrong")
 

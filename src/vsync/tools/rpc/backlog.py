@@ -1,15 +1,16 @@
-"""The bound on the requests that are in flight although their calls were given up.
+"""A limit on *abandoned* requests: those that are still in flight, although their calls were cancelled.
 
-A program polls with a timeout while a service has too few logs to answer. A request that has been sent cannot be taken
-back, so each would take memory at the caller and at all members. Therefore a call waits before it sends, once enough
-abandoned ones to the same entry are unanswered. If it is given up there, it leaves nothing. It loses little by waiting,
-since what holds up the earlier ones would hold it up too.
+Suppose that a program polls with a timeout while a service has too few logs to answer. A request that has been sent
+cannot be taken back, so each attempt would take memory at the caller and at all members. Therefore a call waits before
+it sends, once enough abandoned requests to the same entry are unanswered. A call that is cancelled during this wait
+leaves nothing behind. Waiting costs little, since whatever delays the earlier requests would delay the new one too.
 
-That is true of updates, reads and barriers, and only those count. An application's entry may defer its answers until
-the very call that would be held back. But any call waits while the node has no lease, and has queued enough.
+This reasoning holds for updates, reads and barriers, so only they count towards the limit. An application's entry is
+different: it may defer its answers until the very call that would be delayed. Apart from this limit, every call waits
+while the node has no lease and has already queued many messages.
 
-A long poll is a read that even a healthy member leaves unanswered for some seconds. So abandoned polls hold back the
-next one only once the oldest of them is overdue.
+A long poll is a read that even a healthy member leaves unanswered for some seconds. So abandoned polls delay the next
+poll only once the oldest of them is overdue.
 """
 
 from __future__ import annotations
@@ -24,7 +25,10 @@ from vsync.tools.rpc.group_watches import GroupWatch
 ABANDONED_MAX: Final = 16
 """With so many abandoned requests to an entry in flight, the next call waits."""
 OVERDUE_SECONDS: Final = 10
-"""Twice the time after which a member ends a long poll, since a cohort that takes over begins it again."""
+"""How long an abandoned long poll may stay unanswered before it counts as overdue.
+
+This is twice the time after which a member ends a long poll, since a member that takes over starts the poll again.
+"""
 
 
 def _takes_long_polls(entry: str) -> bool:
@@ -32,22 +36,25 @@ def _takes_long_polls(entry: str) -> bool:
 
 
 class Backlog:
-    """The abandoned requests of one process."""
+    """Tracks the requests of one process that are still in flight although their calls were cancelled.
+
+    New calls wait while there are too many such requests, so that retries cannot fill the memory.
+    """
 
     def __init__(self, process: Process) -> None:
-        self.requests: dict[Hashable, tuple[GroupWatch, str]] = {}  # each with its group and entry
+        self.requests: dict[Hashable, tuple[GroupWatch, str]] = {}  # the group and entry of each request
         self._since: dict[tuple[GroupWatch, str], dict[Hashable, float]] = {}  # when each was abandoned, oldest first
         self._process = process
         self._waiting = 0  # how many calls are held back
 
     def add(self, request: Hashable, watch: GroupWatch, entry: str) -> None:
-        """Note that a call has stopped waiting for a request."""
+        """Record that a request is abandoned: it is still in flight, but its call no longer waits for it."""
         if request not in self.requests:
             self.requests[request] = watch, entry
             self._since.setdefault((watch, entry), {})[request] = asyncio.get_running_loop().time()
 
     def discard(self, request: Hashable) -> None:
-        """Note that a request is no longer in flight."""
+        """Forget an abandoned request that is no longer in flight, and wake the calls that may now send."""
         if key := self.requests.pop(request, None):
             was_full = self._is_full(*key)
             del self._since[key][request]
@@ -57,7 +64,11 @@ class Backlog:
                 self._process.wake(self)
 
     async def wait_for_room(self, watch: GroupWatch, entry: str) -> None:
-        """Wait until a call may send its request. Raises ``Excluded``."""
+        """Wait until a call may send a request to ``entry`` without adding to a pile of unanswered requests.
+
+        The call waits while the entry has too many abandoned requests, or while the process has queued too much. Raises
+        ``Excluded`` if the process ends.
+        """
         if self._waiting or not self._has_room(watch, entry):
             self._waiting += 1
             try:

@@ -1,8 +1,10 @@
-"""Barriers: a request that each member answers once it has applied, and logged, all that the caller knows of.
+"""Barriers: requests that a member answers once it has applied and logged all updates that the caller knows of.
 
-The request is a CBCAST, so at each member it comes after every update that the calling process has sent or received. If
-a member fails before the call is over, its log may lack those updates, and could still restart the service. So the
-round is repeated: the answers to the next one show that the remaining members have logged a view without it.
+The request is a CBCAST, so at each member it comes after every update that the calling process has sent or received.
+
+Suppose that a member fails before the call is over. Its log may lack those updates, and the service could still be
+restarted from that log. So the barrier is repeated. The answers to the second barrier show that the remaining members
+have logged a view without the failed member.
 
 Spec: Reads (AnswerBarrier, PassBarrier).
 """
@@ -23,20 +25,27 @@ from vsync.tools.rpc.envelopes import ENTRIES, LOGGED, OWN
 from vsync.tools.rpc.group_watches import GroupWatch
 
 _BARRIER: Final = OWN + "barrier"
-"""Their name in the backlog. Other requests to ``LOGGED`` must not wait behind them, since they end a lack of logs."""
+"""The entry name under which the backlog counts abandoned barriers.
+
+It differs from ``LOGGED``. Other requests to ``LOGGED`` must not wait behind barriers, because those requests end the
+shortage of logs for which the barriers wait.
+"""
 
 LINEARIZABLE_READ: Final = "a linearizable read"
 PURPOSES: Final = ContextVar[Sequence[str]]("purposes of a barrier", default=())
-"""Why the running task needs a barrier. All barriers look alike, so a replay tells them apart by this."""
+"""Why the running task needs a barrier. All barriers look alike, so a replay uses this text to distinguish them."""
 
 
 class _Barriers(dict[GroupWatch, tuple[asyncio.Task[None], list[str]]]):
-    """For each group, a round of one process to all members that has yet to begin, so that others can share it."""
+    """The barrier that this process is about to send to each group, as a task with the list of its purposes.
+
+    Until a barrier is sent, further calls can share it.
+    """
 
 
 @contextlib.contextmanager
 def barrier_for(purpose: str) -> Iterator[None]:
-    """Name the purpose of the barrier that the block waits for."""
+    """Label the barriers inside the ``with`` block with ``purpose``, so that a replay can distinguish them."""
     PURPOSES.set((purpose,))
     try:
         yield
@@ -45,12 +54,15 @@ def barrier_for(purpose: str) -> Iterator[None]:
 
 
 async def caught_up_everywhere(caller: Caller, watch: GroupWatch) -> None:
-    """Wait until all members have applied every update that this process knows of, and logged it if they log."""
+    """Wait until all members of a group have applied every update that this process knows of.
+
+    In a logged service, also wait until the members have logged these updates.
+    """
     await caller.backlog.wait_for_room(watch, _BARRIER)
     barriers = caller.share(_Barriers)
     if watch not in barriers:
         barrier = start_task(_barrier(caller, watch, barriers))
-        barrier.add_done_callback(lambda task: task.cancelled() or task.exception())  # all may have given up
+        barrier.add_done_callback(lambda task: task.cancelled() or task.exception())  # all waiters may be gone
         barriers[watch] = barrier, []
     barrier, purposes = barriers[watch]
     purposes.extend(PURPOSES.get())
@@ -69,7 +81,8 @@ async def _barrier(caller: Caller, watch: GroupWatch, barriers: _Barriers) -> No
     entry, body = (LOGGED, None) if LOGGED in watch.entries else (ENTRIES, True)
     while True:
         await caller.process.wait_for_capacity((watch.address,))
-        with caller.repeating():  # it changes nothing, so only those who wait for it need to hear of its loss
+        # A barrier changes nothing, so if it is lost, only the calls that wait for it need to know.
+        with caller.repeating():
             batch = caller.batches.ask(watch, entry, body, "cbcast")  # batched, so that the replies need no multicasts
         await batch.waiting[index := len(batch.waiting) - 1]
         if not batch.is_over:

@@ -1,11 +1,14 @@
-"""The task that an open block belongs to, and that is therefore cancelled to interrupt the block.
+"""Finds the task that has to be cancelled to interrupt an open block (the body of an ``async with``).
 
-That is the task which has entered it. But in ``await wait_for(stack.enter_async_context(locks.hold(name)), 5)``, that
-task ends at once, and the one that was awaiting it does the work. So the blocks of a task that ends pass to its first
-*heir* that still runs: the tasks that were awaiting it, then the task that called ``hold``, ``lead`` or ``take``, and
-last the task that opened the node.
+Normally this task, the *owner*, is the one that entered the block. But consider ``await
+wait_for(stack.enter_async_context(locks.hold(name)), 5)``. The task that enters the block ends at once, and the task
+that was awaiting it does the work.
 
-asyncio forgets who awaits a task as soon as that ends. So the heirs are noted earlier, when the task enters a block.
+So when a task ends, its open blocks pass to the first of its possible successors (*heirs*) that still runs. The heirs
+are, in this order: the tasks that were awaiting it, the task that called ``hold``, ``lead`` or ``take``, and the task
+that opened the node.
+
+asyncio forgets who awaits a task as soon as the task ends. So the heirs are recorded when the task enters a block.
 """
 
 from __future__ import annotations
@@ -25,39 +28,47 @@ P = ParamSpec("P")
 T = TypeVar("T")
 Task = asyncio.Task[Any]
 Heirs = dict[weakref.ref[Task], None]
-"""In their order. The references are weak, since a task that awaits another keeps that alive."""
+"""The tasks that may take over a block, in order of preference.
+
+The references are weak, since a task that awaits another task keeps the awaited task alive.
+"""
 
 
 class OpenBlock:
-    """A block that the running task enters.
+    """An ``async with`` block that can be interrupted, by cancelling the task that owns it.
+
+    Create this object in the task that enters the block. That task is the first owner.
 
     Attributes:
-        error: Why it has been interrupted; None if it has not.
-        cancelled_before: How many cancellations its task had when it got the block.
+        error: Why the block has been interrupted; None if it has not.
+        cancelled_before: The value of ``Task.cancelling()`` of the owner when it became the owner.
     """
 
     def __init__(self) -> None:
         self.error: Exception | None = None
         self._is_open = True
-        self._callers: Heirs = {}  # the task that has made the call for it, if another one has entered it
-        self._is_orphan = False  # whether it has passed to a task that has only opened the node
+        self._callers: Heirs = {}  # the task that called the context manager, if another task entered it
+        self._is_orphan = False  # whether the block has passed to the last resort, the task that opened the node
         self._pass_to(_Owner.of(_running_task()))
         self._owner.note_heirs()
 
     @property
     def cancellations(self) -> int:
-        """How many cancellations its task has now."""
+        """The value of ``Task.cancelling()`` of the task that owns the block; 0 if that task no longer exists."""
         task = self._owner.task()
         return task.cancelling() if task else 0
 
     def interrupt(self, error: Exception) -> None:
-        """Cancel its task, unless the block has ended or is interrupted already."""
+        """Interrupt the block because of ``error``, by cancelling the task that owns the block.
+
+        This does nothing if the block has ended or has already been interrupted.
+        """
         if self._is_open and not self.error:
             self.error = error
             self._cancel()
 
     def close(self) -> None:
-        """Note the end of the block, and withdraw the cancellation that has interrupted it."""
+        """Record that the block has ended. If it was interrupted, undo that cancellation with ``Task.uncancel``."""
         self._is_open = False
         self._owner.remove(self)
         if self.error and (task := self._owner.task()):
@@ -73,13 +84,17 @@ class OpenBlock:
             event = "cancelling the task that opened the node, since the one that has entered a block has ended"
             Log("").warning(event, reason=self.error)
         if task := self._owner.task():
-            interrupt(task)  # if it has just ended, its heir is cancelled when that gets the block
+            interrupt(task)  # if the task has just ended, its successor is cancelled when it takes over
 
 
 def block_of_caller(
     block: Callable[P, contextlib._AsyncGeneratorContextManager[T]],
 ) -> Callable[P, contextlib._AsyncGeneratorContextManager[T]]:
-    """Decorate an ``asynccontextmanager``, so that the task that calls it is an heir of what another task enters."""
+    """Decorate an ``asynccontextmanager`` function so that it remembers which task called it.
+
+    Suppose that task A calls the function, and task B enters the context manager and then ends. A can then take over
+    the open block, so that an error such as a lost lock interrupts A.
+    """
 
     @contextlib.asynccontextmanager
     async def entered(callers: Heirs, /, *arguments: P.args, **named: P.kwargs) -> AsyncIterator[T]:
@@ -102,14 +117,20 @@ def block_of_caller(
 
 
 def note_heirs(openers: Iterable[Task]) -> None:
-    """Let the running task's open blocks pass to those who await it now, or else to those who have opened the node."""
+    """Record which tasks take over the running task's open ``async with`` blocks if the running task ends.
+
+    The tasks that await it now come first. ``openers``, the tasks that opened the node, are the last resort.
+    """
     owner = _Owner.of(_running_task())
     owner.note_heirs()
     owner.openers |= _references(openers)
 
 
 class _Owner:
-    """A task, and its open blocks. It gets one callback for all: the search for deadlocks looks at each callback."""
+    """A task with its open ``async with`` blocks, and the tasks that may take over these blocks when it ends.
+
+    The task gets a single done callback for all its blocks, because the search for deadlocks inspects every callback.
+    """
 
     def __init__(self, task: Task) -> None:
         self.task = weakref.ref(task)

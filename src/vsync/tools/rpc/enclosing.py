@@ -1,6 +1,7 @@
-"""The sessions that enclose the running code, as far as any call has to know them: it ends when its session is lost.
+"""Tracks the sessions whose ``async with`` blocks enclose the running code, so that a call ends with its session.
 
-``members.session_calls`` has the rest, by which the calls of tools ride out an interruption.
+Every call needs this much. ``members.session_calls`` has the rest: how the calls of tools are retried after an
+exclusion.
 """
 
 from __future__ import annotations
@@ -15,26 +16,35 @@ from vsync.node import Node
 
 
 class Block(Protocol):
-    """The block of one session. ``loss`` is empty until that is lost."""
+    """The ``async with`` block of one session, as calls see it.
+
+    ``loss`` says why the session was lost. It is empty while the session is alive.
+    """
 
     loss: str
 
     def covers(self, node: Node) -> bool:
-        """Whether a call of this node belongs to the session."""
+        """Return whether a call that ``node`` makes inside this block belongs to the session."""
 
     def until_lost(self) -> AbstractAsyncContextManager[None]:
-        """Interrupt a call with ``LockLost`` when the session is lost."""
+        """Return a context manager whose body is interrupted with ``LockLost`` when the session is lost."""
 
 
 ENCLOSING: Final[ContextVar[tuple[Block, ...]]] = ContextVar("enclosing sessions", default=())
 """The blocks of sessions that the running code is in, the innermost last."""
 USES_LOST: Final = ContextVar("uses a lost session", default=False)
-"""Whether the running code has asked for a session that was lost by then, and has not merely outlasted it."""
+"""Whether the running code has explicitly asked for a session that was already lost.
+
+It is False for code that merely continues to run after its session was lost.
+"""
 
 
 @contextlib.contextmanager
 def inside(blocks: tuple[Block, ...]) -> Iterator[None]:
-    """Run code, and the tasks that it starts, inside the blocks of exactly these sessions."""
+    """Make ``blocks`` the enclosing sessions of the ``with`` body, and of the tasks that the body starts.
+
+    They replace the sessions that enclosed the code before.
+    """
     before = ENCLOSING.get()
     ENCLOSING.set(blocks)
     try:
@@ -44,7 +54,7 @@ def inside(blocks: tuple[Block, ...]) -> Iterator[None]:
 
 
 def block_of(node: Node) -> Block | None:
-    """Return the session that a call of this node is in, if there is one."""
+    """Return the block of the innermost session to which a call of ``node`` belongs, or None outside any session."""
     for block in reversed(ENCLOSING.get()):
         if block.covers(node):
             return block
@@ -52,13 +62,20 @@ def block_of(node: Node) -> Block | None:
 
 
 def until_lost(node: Node) -> AbstractAsyncContextManager[None]:
-    """Interrupt a wait with ``LockLost`` if it is in a session, and that is lost."""
+    """Return a context manager whose body is interrupted with ``LockLost`` if the enclosing session is lost.
+
+    Outside a session of ``node``, the context manager does nothing.
+    """
     block = block_of(node)
     return block.until_lost() if block else contextlib.nullcontext()
 
 
 def until_next_loss(node: Node) -> AbstractAsyncContextManager[None]:
-    """Like ``until_lost``, for a call that no session repeats. It does not depend on one that was lost before."""
+    """Return a context manager whose body is interrupted with ``LockLost`` if the enclosing session is lost.
+
+    Unlike ``until_lost``, this ignores sessions that were lost before the call. It is for calls that a session never
+    retries, and that therefore do not depend on such a session.
+    """
     for block in reversed(ENCLOSING.get()):
         if block.covers(node) and not block.loss:
             return block.until_lost()
@@ -66,7 +83,11 @@ def until_next_loss(node: Node) -> AbstractAsyncContextManager[None]:
 
 
 def outside_lost_sessions(node: Node) -> AbstractContextManager[None]:
-    """Let code that has outlasted its session take a lock, or stand in an election, for which it names none."""
+    """Return a context manager whose body runs outside those enclosing sessions of ``node`` that are already lost.
+
+    So code that continues after the loss of its session can still take a lock, or stand in an election, without naming
+    a session. If the code has explicitly asked for a lost session (``USES_LOST``), the context manager does nothing.
+    """
     blocks = ENCLOSING.get()
     lasting = tuple(block for block in blocks if not (block.loss and block.covers(node)))
     return contextlib.nullcontext() if lasting == blocks or USES_LOST.get() else inside(lasting)

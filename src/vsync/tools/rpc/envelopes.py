@@ -25,7 +25,10 @@ ENTRIES: Final = OWN + "entries"
 LOGGED: Final = OWN + "logged"
 """The entry that replies when the member has logged all earlier updates."""
 OLDER, WRITTEN = "older", "written"
-"""With these bodies, ``LOGGED`` is answered after the write, even in an uncovered view: by older members, or all."""
+"""Bodies of a ``LOGGED`` request that is answered as soon as the log is written, even if too few members have logs.
+
+With ``OLDER``, only the older members answer that early. With ``WRITTEN``, all members do.
+"""
 LOGGED_SOON: Final = OWN + "logged soon"
 """In a list of entries, this stands for ``LOGGED`` while ``Recovery`` is being added to a running service."""
 TOOLS: Final = OWN + "tools"
@@ -33,10 +36,12 @@ TOOLS: Final = OWN + "tools"
 
 
 class Answers(Struct, frozen=True, array_like=True, gc=False, omit_defaults=True, tag=OWN + "answers"):
-    """A member's replies to consecutive requests of one caller, from the request with this ``number`` on.
+    """One message with a member's replies to consecutive requests of one caller.
 
-    A member that ``is_gated`` shows nothing of a map, counter or queue before all members have logged it: it has a log,
-    its reads wait for the logs, and no filter sees its requests.
+    ``number`` identifies the first of these requests, and ``bodies`` has the encoded replies.
+
+    ``is_gated`` says that this member reveals no update of a map, counter or queue before all members have logged it.
+    This holds if the member has a log, its reads wait for the logs, and no filter sees its requests.
     """
 
     caller: Address
@@ -46,9 +51,10 @@ class Answers(Struct, frozen=True, array_like=True, gc=False, omit_defaults=True
 
 
 class ErrorAnswer(Answer, frozen=True, tag=OWN + "answer"):
-    """An ``Answer`` that is an error, followed by its code; see ``refusal_codes``. That is empty in old journals.
+    """An ``Answer`` that reports an error, with an additional ``code`` that says why; see ``refusal_codes``.
 
-    It has the same tag, so whoever decodes it as an ``Answer`` skips the code.
+    The code is empty in old journals (the recorded inputs of an application). This class has the same tag as
+    ``Answer``, so a receiver that decodes the message as an ``Answer`` just skips the code.
     """
 
     code: str = ""
@@ -58,7 +64,7 @@ Envelope = Ask | Answer | Hang
 
 
 def is_envelope(body: bytes) -> bool:
-    """Whether these bytes begin as an envelope does."""
+    """Return whether an encoded body looks like a message of the tools: an array whose tag begins with "vsync." """
     return body[0] >> 4 == 9 and body.startswith(b"vsync.", 2)
 
 

@@ -20,7 +20,7 @@ from vsync.types import Address
 
 
 class Arrival(NamedTuple):
-    """What a filter of ``filtering`` sees.
+    """An incoming reply, direct message or posting, as it is passed to a filter of ``filtering``.
 
     Attributes:
         kind: ``"reply"``, ``"message"`` for one that was sent to the process itself, or ``"news"``.
@@ -39,12 +39,12 @@ class Arrival(NamedTuple):
 async def filtering(node: Node, routine: Callable[[Arrival], object]) -> AsyncIterator[None]:
     """Let a function see each reply, direct message and posting for this process, during an ``async with`` block.
 
-    Filters form a chain, in the order in which they began. ``Service.filter`` is the one for requests. The replies to
+    Filters form a chain, in the order in which they began. To filter requests, use ``Service.filter``. The replies to
     updates, and the tools' own, are not filtered.
 
     Args:
         node: An open node.
-        routine: A plain function that takes an ``Arrival``. It lets that pass by returning None or a true value, and
+        routine: A plain function that takes an ``Arrival``. It accepts it by returning None or a true value, and
             drops it otherwise. A dropped reply counts as an error of its member.
 
     Raises:

@@ -1,7 +1,8 @@
 """What a calling process knows of the groups that it calls: their addresses, their members and their entries.
 
-The first use of a name begins a monitor at the site, which lasts until the group has no members. A later group of the
-same name gets a new watch, so whoever holds the old one can tell that the members it dealt with are all gone.
+The first use of a name starts a monitor at the site, which reports joins and failures until the group has no members.
+The process records them in a ``GroupWatch``. A later group of the same name gets a new watch. So code that still has
+the old watch can see that the members it dealt with are all gone.
 
 This is not ``Map.watch``, which follows keys (``vsync.tools.data.maps``).
 
@@ -27,14 +28,17 @@ from vsync.types import Address
 
 WARN_SECONDS: Final = 10
 WARN_AGAIN_SECONDS: Final = 300
-"""After how long a wait for a missing group is logged, and how often from then on."""
+"""A wait for a missing group is logged after ``WARN_SECONDS``, and then again at this interval."""
 WAITING_GAP_SECONDS: Final = 3
 """Attempts that follow each other within this time count as one wait."""
 
 
 @define(eq=False)
 class GroupWatch:
-    """One group, as of the last notice that this process has received."""
+    """What a calling process knows of one group: its address, its members and its entries.
+
+    It is updated whenever the process receives a notice of a join or a departure.
+    """
 
     name: str
     monitor: int  # the id of the call to the site that began the monitor
@@ -42,24 +46,29 @@ class GroupWatch:
     members: list[Address] = Factory(list)
     is_gone: bool = False
     entries: dict[str, Primitive | None] = Factory(dict)  # with the multicast that each requires
-    listed_by: Address | None = None  # the member that has told this process the entries
-    is_gated: bool = False  # whether all these members have said so in their ``Answers``
+    listed_by: Address | None = None  # the member from which this process got ``entries``
+    is_gated: bool = False  # whether all current members have set ``is_gated`` in their ``Answers``
     last_request: int = 0  # the number of this process's last request to the group
-    on_request: Callable[[Ask], None] | None = None  # while it is a member: called for each request that it will get
+    # While this process is a member of the group: called with each request that it sends and will itself receive.
+    on_request: Callable[[Ask], None] | None = None
     ended: asyncio.Event = Factory(asyncio.Event)  # set when the group is gone, or this process has ended
 
     def forget_defaults(self) -> None:
-        """Forget the entries that accept any multicast, so that the next call of one asks for the list again.
+        """Drop the cached entries that accept any multicast, so that the next call fetches the table of entries again.
 
-        A deployment replaces every member. The new ones may call such an entry by ABCAST, and would not refuse the
-        CBCAST of a client that still has the old list.
+        A deployment replaces every member, and the new members may expect ABCAST for such an entry by default. They
+        would not refuse the CBCAST of a client that still has the old table, so the client would never notice the
+        change.
         """
         self.entries = {entry: kind for entry, kind in self.entries.items() if kind or entry.startswith(OWN)}
 
 
 @define
 class _Misses:
-    """A series of vain attempts to reach a group, with times of the event loop."""
+    """A series of failed attempts to reach a group that has no members.
+
+    ``warn_at`` is the time of the event loop from which the next failed attempt logs a warning.
+    """
 
     warn_at: float
     expiry: asyncio.TimerHandle  # ends the series when nobody tries any more
@@ -67,7 +76,11 @@ class _Misses:
 
 @define
 class WatchedDestinations:
-    """The destinations of one request to a list: ``whole`` services, and ``single`` members with their services."""
+    """The destinations of a request that goes to several services or single members.
+
+    ``whole`` names the services of which all members get the request. ``single`` maps each individually addressed
+    member to the name of its service. ``by_name`` has the ``GroupWatch`` of each of these services.
+    """
 
     name: str
     by_name: dict[str, GroupWatch]
@@ -75,11 +88,15 @@ class WatchedDestinations:
     single: dict[Address, str]
 
     def among(self, name: str) -> list[Address] | None:
-        """The members of a service that are listed; None if the whole of it is."""
+        """Return the individually addressed members of the service ``name``, or None if all of them are addressed."""
         return None if name in self.whole else [each for each, of in self.single.items() if of == name]
 
     def resolve(self) -> list[Address]:
-        """Drop the single processes that are no members, and return the addresses to send to. Raises ``Unanswered``."""
+        """Return the addresses of the groups and single members to which the request is to be sent.
+
+        A single process that is not a member of its service is removed from the destinations. Raises ``Unanswered`` if
+        one of the services has no members left.
+        """
         if gone := [watch.name for watch in self.by_name.values() if watch.is_gone]:
             raise Unanswered(f"all members of {gone[0]!r} have failed or left")
         self.single = {each: name for each, name in self.single.items() if each in self.by_name[name].members}
@@ -87,7 +104,10 @@ class WatchedDestinations:
 
 
 class GroupWatches:
-    """The watches of one process. ``on_gone`` is called for each member that has failed or left."""
+    """Tracks the members of all groups that one process calls, with one ``GroupWatch`` for each group.
+
+    ``on_gone`` is called for each member that has failed or left.
+    """
 
     def __init__(self, process: Process, on_gone: Callable[[GroupWatch, Address], None]) -> None:
         self._process = process
@@ -97,7 +117,10 @@ class GroupWatches:
         self._misses: dict[str, _Misses] = {}  # by name, for the groups that were missing when they were last wanted
 
     async def of(self, name: str) -> GroupWatch:
-        """Return the watch of the group with this name. Raises ``Unanswered`` if there is no such group."""
+        """Return the ``GroupWatch`` of the group ``name``, and start to monitor the group on first use.
+
+        Raises ``Unanswered`` if there is no such group.
+        """
         if name not in self._by_name:
             await self._process.wait_for_room()
         if (watch := self._by_name.get(name)) is None:
@@ -111,7 +134,10 @@ class GroupWatches:
         return watch
 
     def notify(self, notice: calls.Notice) -> None:
-        """Apply a notice of the site, if it is about one of the monitors."""
+        """Update the watch of a group from a notice of the site, such as a join or a failure.
+
+        Ignore unrelated notices.
+        """
         match notice:
             case calls.Done(id, address, members) if watch := self._by_monitor.get(id):
                 watch.address, watch.members = address, list(members)
@@ -120,7 +146,7 @@ class GroupWatches:
                 self._forget(watch)
             case calls.Happened(id, "ProcessJoined", member) if watch := self._by_monitor.get(id):
                 watch.members.append(member)
-                watch.is_gated = False  # the joiner has not said so
+                watch.is_gated = False  # the joiner has not yet said whether it is gated
             case calls.Happened(id, _, member) if watch := self._by_monitor.get(id):
                 watch.members.remove(member)
                 if member == watch.listed_by:
@@ -131,12 +157,15 @@ class GroupWatches:
                     self._process.send(calls.Unmonitor(id))
 
     def process_ended(self) -> None:
-        """Wake those who wait for the end of a group."""
+        """Wake the tasks that wait for the end of a group, because this process itself has ended."""
         for watch in self._by_name.values():
             watch.ended.set()
 
     def _note_miss(self, name: str) -> None:
-        """Warn of a group that is wanted again and again. Whoever waits for a misspelt name would never learn why."""
+        """Record a failed attempt to reach the group ``name``, and log a warning if such attempts go on for long.
+
+        Without the warning, a program that waits for a misspelt name would hang with no explanation.
+        """
         loop = asyncio.get_running_loop()
         now = loop.time()
         earlier = self._end_misses(name)

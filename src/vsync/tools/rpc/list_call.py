@@ -21,7 +21,10 @@ from vsync.types import Address
 
 
 class ListCall:
-    """Has the methods of a ``PendingCall``. A number of replies counts over all services, and a quorum for each."""
+    """A call in flight to several services or single members. It has the same methods as a ``PendingCall``.
+
+    If ``wants`` is a number, the replies of all services count together. ``QUORUM`` applies to each service separately.
+    """
 
     def __init__(self, to: WatchedDestinations, entry: str, wants: Wants, returns: Any, filters: FilterChain) -> None:
         self.done = asyncio.Event()
@@ -40,13 +43,16 @@ class ListCall:
         return has_enough or all(part.is_over for part in parts)
 
     def delivered(self) -> None:
-        """Note that the request has been delivered."""
+        """Record that the request was delivered, so that the call waits for the current members of each service."""
         for part in self._parts.values():
             part.delivered()
         self._wake_if_over()
 
     def answered(self, sender: Address, answer: Answer) -> None:
-        """Note an answer for the service that it names, or else for the first that awaits one of its sender."""
+        """Record a member's answer for the service that the answer names.
+
+        An answer that names no service counts for the first service that still waits for this member.
+        """
         member = answer.instead_of or sender
         parts = [part for name, part in self._parts.items() if answer.service in ("", name)]
         if not self.is_over and (part := next((x for x in parts if member in (x.machine.awaited or ())), None)):
@@ -60,7 +66,7 @@ class ListCall:
             self._wake_if_over()
 
     def narrow(self) -> None:
-        """Do nothing: the destinations of a list do not change."""
+        """Do nothing. This exists because ``PendingCall`` has it, but the destinations of this call never change."""
 
     def result(self) -> Replies:
         """Return the replies, in the order of the services; or raise ``EntryFailed`` or ``Unanswered``."""

@@ -1,7 +1,8 @@
-"""One call in flight: it passes what the caller learns on to its ``CallMachine``, and wakes the task that waits.
+"""One call in flight. It passes answers and failures to its ``CallMachine``, and wakes the task that waits.
 
-Two things stand between an answer and the machine. The filters of the process may refuse a reply. And a member that
-migrates may pass the request on to an *heir*, whose answer or failure then counts as that of the member.
+Two things can happen to an answer before the ``CallMachine`` gets it. The filters of the process may refuse a reply.
+And a member that migrates may pass the request on to a successor (its *heir*). The answer or failure of the successor
+then counts as that of the original member.
 
 Spec: GroupRpc.
 Paper: Birman and Joseph 1987, sections 3.2 and 3.8.
@@ -22,7 +23,10 @@ from vsync.types import Address
 
 
 class PendingCall:
-    """A call that waits for replies. ``done`` is set when its machine is over, or the process has ended."""
+    """A call to one service that is waiting for replies.
+
+    The event ``done`` is set when the call is complete, or when this process has ended.
+    """
 
     def __init__(self, to: GroupWatch, entry: str, machine: CallMachine, filters: FilterChain | None) -> None:
         self.to = to
@@ -43,7 +47,7 @@ class PendingCall:
         return self.machine.result(f"{self.entry!r} of {self.to.name!r}")
 
     def delivered(self) -> None:
-        """Note that the request has been delivered, and so to the present members."""
+        """Record that the request has been delivered, so that the call waits for the group's current members."""
         self.machine.delivered(self.to.members)
         for early in self._early:
             self.answered(*early)
@@ -51,7 +55,10 @@ class PendingCall:
             self.done.set()
 
     def answered(self, sender: Address, answer: Answer) -> None:
-        """Note an answer, unless its sender does not have the request, or no longer has it."""
+        """Record a member's answer, and wake the waiting task if the call is now complete.
+
+        A migrating member may pass the request on to a successor. From then on, only the successor's answer counts.
+        """
         if self.machine.awaited is None:
             self._early.append((sender, answer))
             return
@@ -70,7 +77,10 @@ class PendingCall:
             self.done.set()
 
     def member_gone(self, watch: GroupWatch, member: Address) -> None:
-        """Stop waiting for a member that has failed or left a group, and for those whose heir it was."""
+        """Stop waiting for a member that has failed or left the group.
+
+        If migrating members had passed the request on to this member, stop waiting for their answers too.
+        """
         if watch is self.to:
             inherited = [old for old, heir in self._heirs.items() if heir == member]
             for each in inherited if member in self._heirs else [member, *inherited]:
@@ -79,13 +89,19 @@ class PendingCall:
                 self.done.set()
 
     def narrow(self) -> None:
-        """Stop waiting for the members that were removed from the machine's ``among``."""
+        """Stop waiting for the members that have since been removed from the call's ``among`` argument.
+
+        ``among`` is the collection of members whose replies the call wants.
+        """
         self.machine.narrow()
         if self.machine.is_over:
             self.done.set()
 
     def _filtered(self, filters: FilterChain, sender: Address, answer: Answer) -> Answer:
-        """Turn a reply that a filter refuses into an error. No filter sees those of the tools' own entries."""
+        """Return ``answer``, or an error in its place if it is a reply that one of the filters rejects.
+
+        Replies from vsync's internal entries and groups are not filtered.
+        """
         is_exempt = answer.what != "reply" or self.entry.startswith(OWN) or self.to.name.startswith(OWN)
         if is_exempt or filters.accepts_encoded("reply", sender, answer.body, self.entry):
             return answer

@@ -20,13 +20,13 @@ from vsync.tools.rpc.refusal_codes import Code
 from vsync.types import Address
 
 NOBODY: Final = Address(0, 1)
-"""The heir of a request that is declined. No site has the number 0."""
+"""The successor that a member names when it declines a request. It is no member, since no site has the number 0."""
 
 
 class Request(Generic[T]):
     """A request, as the service passes it to an entry. ``Request[T]`` has a body that was decoded as ``T``.
 
-    An entry usually answers by returning a value. Each member answers once; further answers are dropped. So is the
+    An entry usually answers by returning a value. Each member answers once; further answers are dropped, as is the
     answer of a member that has left the service since it got the request, even if it has joined again.
 
     Attributes:
@@ -40,13 +40,14 @@ class Request(Generic[T]):
     """
 
     body: T
-    _instead_of: Address | None = None  # the member from which a migration has passed it on
-    _answers_at_any_rank = False  # set by a handler whose reply counts even from a successor that has no rank yet
+    _instead_of: Address | None = None  # the migrating member that has passed this request on to this one
+    # Set by a handler whose reply counts even if this member is a successor in a migration, and has no rank yet.
+    _answers_at_any_rank = False
     _stands_by = False  # whether this member is a cohort, which answers only if it takes over
     _sends_result = True  # whether what the handler returns is the reply
-    _cohorts: tuple[Address, ...] = ()  # those that stand by after this member
+    _cohorts: tuple[Address, ...] = ()  # the members that are next in line if this member fails
     _seconds: float | None = None  # the timeout of its task
-    _outcome: Raw | BaseException | None = None  # the result or the error of an update, once the data has seen it
+    _outcome: Raw | BaseException | None = None  # the result or error of an update, once a replica has applied it
 
     def __init__(
         self, ask: Ask, sender: Address, members: tuple[Address, ...], process: Process, service: str = ""
@@ -58,7 +59,7 @@ class Request(Generic[T]):
         self.wants_replies = ask.wants_replies
         self.is_answered = self._is_deferred = self._is_last = False
         self._ask = ask
-        self._service = "" if ask.single is None else service  # for which it answers a request to a list
+        self._service = "" if ask.single is None else service  # named in the answer if the request went to a list
         self._quorum = 0
         self._copies: tuple[Address, ...] = ()  # who else gets the answer
         self._is_update = False  # whether it must succeed at all members or at none
@@ -112,26 +113,32 @@ class Request(Generic[T]):
 
     @property
     def _is_single(self) -> bool:
-        """Whether it was sent to this process, and not to the whole of this service."""
+        """Whether the request was addressed to this member alone, rather than to all members of the service."""
         return self._ask.single is not None and self._ask.single.get(self._process.address) == self._service
 
     def _speak_for(self, group: Address) -> None:
-        """Make this member's answer that of the whole group, which gets a copy."""
+        """Make this member's answer the final one for the whole group, so that the caller waits for no other member.
+
+        The group gets a copy of the answer.
+        """
         self._copies, self._is_last = (group,), True
 
     def _inherit(self, predecessor: Address, rank: int) -> None:
-        """Answer in the name and with the rank of the member that has passed this request on in a migration."""
+        """Make this member answer on behalf of ``predecessor``, a migrating member that has passed the request on.
+
+        ``rank`` is the rank that the predecessor had for this request.
+        """
         self._instead_of, self.rank = predecessor, rank
 
     def _refuse(self, reason: str, code: Code) -> None:
-        """Answer with an error that a tool of the caller may act on."""
+        """Answer with an error message and a refusal code, by which the caller's tool can recognize the cause."""
         self._answer("error", reason[:1000].encode(errors="replace").decode(), code=code)
 
     def _decline(self) -> None:
-        """Tell the caller and any cohorts that this member has not begun the request, and never will.
+        """Notify the caller, and any members that stand by, that this member will never begin the request.
 
-        A null reply would hide from the caller that the share of this rank is missing. So the request is passed on to
-        an heir that is no member, which callers count as a departure.
+        The caller counts this member as one that has left. A null reply would not do: if the members divide the work by
+        rank, it would hide that this member's share is missing.
 
         Spec: CoordinatorCohort!Decline.
         """
@@ -139,7 +146,7 @@ class Request(Generic[T]):
         self._answer("null", None, heir=NOBODY if self.rank < len(self.members) else None)
 
     def _finish(self, result: Any) -> None:
-        """Answer with what an entry returned: None is a null reply."""
+        """Answer the request with the value that its handler has returned. None becomes a null reply."""
         if result is not None and self._sends_result and (self.wants_replies or self._copies):
             self.reply(result)
         self.skip()

@@ -9,11 +9,17 @@ from typing import Final
 from sortedcontainers import SortedSet
 
 WOKEN_MAX: Final = 64
-"""So many tasks are woken together, so that what they send is batched. If one has to wait, the rest sleep again."""
+"""How many tasks are woken together, so that their messages can be batched.
+
+If one of these tasks has to wait, the tasks after it go back to sleep.
+"""
 
 
 class Turns:
-    """The numbers whose step is due. It is the turn of the smallest."""
+    """Lets tasks take one step each, such as sending a request, in the order of their numbers.
+
+    ``add`` registers the numbers. Each task calls ``wait`` before its step, and ``finish`` after it.
+    """
 
     def __init__(self) -> None:
         self._due = SortedSet()
@@ -23,12 +29,12 @@ class Turns:
         return number in self._due
 
     def add(self, numbers: Iterable[int]) -> None:
-        """Make the steps with these numbers due."""
+        """Register steps with these numbers as pending, so that steps with greater numbers wait for them."""
         for number in numbers:
             self._due.add(number)
 
     async def wait(self, number: int) -> None:
-        """Wait until no smaller number is due."""
+        """Wait until all pending steps with smaller numbers than ``number`` have finished."""
         while self._due and self._due[0] < number:
             self._waiting[number] = woken = asyncio.get_running_loop().create_future()
             try:
@@ -37,7 +43,7 @@ class Turns:
                 self._waiting.pop(number, None)
 
     def finish(self, number: int) -> None:
-        """Note that a step has been taken, or given up."""
+        """Record that a step has been taken or abandoned, and wake the tasks that are next in line."""
         self._due.discard(number)
         for each in self._due.islice(stop=WOKEN_MAX) if self._waiting else ():
             if not (woken := self._waiting.pop(each, None)):

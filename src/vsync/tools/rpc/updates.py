@@ -24,7 +24,10 @@ from vsync.types import Address
 
 
 class DifferentResults(NamedTuple):
-    """An update to which the members have sent different replies. ``request`` is its caller and its number."""
+    """A report of an update to which the members have sent different replies.
+
+    ``request`` identifies the update by the address of its caller and its request number.
+    """
 
     item: str
     change: object
@@ -37,7 +40,11 @@ ON_DIFFERENT_RESULTS: Final = ContextVar[Callable[[DifferentResults], None] | No
 
 
 class Subject(NamedTuple):
-    """An update as the application has made it: the entry of its item, the change, and the item's multicast."""
+    """The application's description of an update, for error messages and warnings.
+
+    It is needed when the update is wrapped in another request. It has the entry of the updated data item, the change,
+    and the multicast that the item uses.
+    """
 
     entry: str
     change: object
@@ -57,7 +64,8 @@ async def update_everywhere(
 ) -> Any:
     """Send an update at once, wait until all members have applied and logged it, and return its result.
 
-    If the request only carries the update ``of`` an item, errors and warnings name that one.
+    If the request is only a wrapper around the application's update, pass that update as ``of``. Errors and warnings
+    then name the application's update instead of the wrapper.
 
     Spec: ReplicatedData!Call, ReplicatedData!Return; with a log, Reads!ReturnUpdate.
     """
