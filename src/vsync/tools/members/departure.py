@@ -1,14 +1,17 @@
-"""A member whose block has ended stays while the others need its state or its log.
+"""Delays the departure of a member whose ``async with`` block has ended, while the others need its state or its log.
 
-*Its state.* If the block ends with ``LockLost``, the member must not take the last copy of the state with it.
-A short outage can interrupt a holder at every member at once, and nobody is excluded. So such a member keeps serving
-until another one will keep the state: one that stays, or an older one that is waiting in the same way. The oldest thus
-leaves last, when the others are back. A member that a younger one relies on asks again before it leaves.
+*Its state.* If the block ends with ``LockLost``, the member must not take the last copy of the state with it. A short
+outage can interrupt a lock holder at every member at once, although nobody is excluded. So such a member keeps serving
+until another member is sure to keep the state: a member that stays, or an older member that is waiting in the same way.
+The oldest thus leaves last, when the others are back. If a younger member has come to rely on this member, this member
+asks again before it leaves.
 
-*Its log.* A logged update needs half of the nodes. If all members stop, and the idle ones left at once, a busy one
-could not finish. So a drained member stays until enough others say that they continue, or all have finished.
-But one task may end the blocks of several members in turn. The first then waits only for the work of the others, since
-their blocks cannot end before it has left.
+*Its log.* A logged update needs half of the nodes. If all members are stopped, and the idle members left at once, a
+busy member could not finish. So a member that has finished its own work stays until enough others say that they
+continue, or until all have finished.
+
+But one task may end the blocks of several members in turn. The first member then waits only for the work of the others,
+since their blocks cannot end before it has left.
 
 Spec: LoggedStop.
 """
@@ -35,12 +38,16 @@ if TYPE_CHECKING:
 STAYS: Final = OWN + "stays"
 """The entry that replies True for a member that stays, and False for one that waits to leave."""
 DRAINED: Final = "drained"
-"""With this body, False is the reply of a stopping member, until it has finished."""
+"""The body with which a stopping member that has finished its work asks ``STAYS``.
+
+The reply is True from a member that keeps serving, False from a stopping member that is still busy, and null from a
+member that has finished.
+"""
 RETRY_SECONDS: Final = 0.2
 TOGETHER_SECONDS: Final = 0.5
 """How long a member that is needed waits for the others to be stopped, too. Signals never arrive at the same time."""
 ANSWER_SECONDS: Final = 10
-"""It stays no longer for a member that hangs."""
+"""How long a stopping member waits for the others' answers, so that a member that hangs cannot delay it further."""
 _STAYING: Final[set[MemberInterface]] = set()
 """The members in this program that are staying for the others' logged updates."""
 
@@ -56,12 +63,12 @@ class LockLost(Excluded):
 
 
 def is_lock_loss(error: BaseException) -> bool:
-    """Whether this is ``LockLost``, or a group of errors with one."""
+    """Return whether ``error`` is ``LockLost``, or an exception group that contains a ``LockLost``."""
     return bool(error.subgroup(LockLost)) if isinstance(error, BaseExceptionGroup) else isinstance(error, LockLost)
 
 
 class Departure:
-    """Whether one member of a service stays."""
+    """Delays one member's departure from a service while the other members need its state or its log."""
 
     def __init__(self, member: MemberInterface) -> None:
         self._member = member
@@ -69,9 +76,13 @@ class Departure:
         self._is_relied_on = False
 
     def asked(self, request: Request) -> bool | None:
-        """The entry ``STAYS``.
+        """Handle the request ``STAYS``, by which a member that wants to leave asks whether this member stays.
 
-        A member whose block cannot end before that of the asker answers as if it had finished, once its work is done.
+        Returns True if this member stays, and False if it is about to leave too. Returns None, a null reply, if it has
+        finished and need not be waited for.
+
+        If this member's block cannot end before the asker has left, waiting for the block would deadlock. So this
+        member then answers as if it had finished, as soon as its work is done.
 
         Spec: LoggedStop!Waive.
         """
@@ -84,7 +95,10 @@ class Departure:
         return self._stays
 
     async def wait_for_another_holder(self) -> None:
-        """Return when this member may leave. Raises ``Excluded`` if it fails first."""
+        """Wait until another member is sure to keep the service's state, so that this member may leave.
+
+        Raises ``Excluded`` if this member fails first.
+        """
         member, self._stays, is_reported = self._member, False, False
         while True:
             self._is_relied_on = False
@@ -104,7 +118,12 @@ class Departure:
             await asyncio.sleep(RETRY_SECONDS)
 
     async def stay_while_log_is_needed(self) -> None:
-        """Return when this drained member may leave, or after ``SECONDS``.  Spec: LoggedStop!Leave."""
+        """Wait until the other stopping members no longer need this member's log to complete their updates.
+
+        Call this when this member has finished its own work. The wait ends after ``SECONDS`` at the latest.
+
+        Spec: LoggedStop!Leave.
+        """
         if not self._can_log_for_others():
             return
         asking = start_task(self._ask_until_not_needed())
@@ -116,9 +135,11 @@ class Departure:
             _STAYING.discard(self._member)
 
     def _block_waits_for(self, address: Address) -> bool:
-        """Whether this member's block ends only after that of a member that is staying.
+        """Return whether this member's ``async with`` block cannot end before the member ``address`` has left.
 
-        Either one task ends both, or this block has stopped the other member, and does not itself ``serve``.
+        The other member must not wait for this block then, or the two would deadlock. This happens if both members run
+        in one program, and the same task ends both blocks. It also happens if this block has stopped the other member,
+        and does not itself call ``serve``.
         """
         life = self._member.life
         for other in _STAYING.copy():  # blocking nodes have a thread each
@@ -139,7 +160,9 @@ class Departure:
         return recovery is None or recovery.are_enough(members)
 
     async def _ask_until_not_needed(self) -> None:
-        """Ask the other members for their phases, until they no longer need the log of this one.
+        """Poll the other members until enough of them keep serving, or until all stopping members have finished.
+
+        In both cases they no longer need this member's log.
 
         Spec: LoggedStop!Ask, LoggedStop!MayLeave.
         """

@@ -1,8 +1,8 @@
 """How a client learns that a service without a log has lost its state, although its group has never been empty.
 
-The last member may fail just as another joins. The joiner then begins with an empty state, in the same group. So the
-members name their state by its *lineage*, which changes whenever that happens, and a client asks for that name after
-each change of the members.
+The last member may fail just as another process joins. The joiner then begins with an empty state, in the same group.
+So the state has an id, its *lineage*, which changes whenever the state begins afresh. A client asks for the lineage
+after each change of the members.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ LINEAGE: Final = OWN + "lineage"
 
 
 def tell_lineage(member: MemberInterface) -> None:
-    """Add the entry by which a member names its state."""
+    """Add the entry that replies with the id (lineage) of the member's state, which changes when the state is lost."""
 
     def asked(request: Request[None]) -> str:
         request._answers_at_any_rank = True  # a successor has the state, too
@@ -33,7 +33,7 @@ def tell_lineage(member: MemberInterface) -> None:
 
 
 class _Answer:
-    """What the members of a service have last said, and who they were."""
+    """The cached id (lineage) of one service's state, and the members that the service had when the id was fetched."""
 
     def __init__(self) -> None:
         self.asking = asyncio.Lock()  # all sessions of a process share one question
@@ -47,7 +47,11 @@ class _Answers(defaultdict[str, _Answer]):
 
 
 async def lineage_of(caller: Caller, watch: GroupWatch) -> str:
-    """Return the name of the members' state. Raises as a call does."""
+    """Return the id (lineage) of a service's state, which changes whenever the state is lost and begins afresh.
+
+    The members are asked only if they have changed since the last call. Raises ``CallFailed`` or ``Excluded`` if that
+    request fails.
+    """
     answer = caller.share(_Answers)[watch.name]
     async with answer.asking:
         members = watch, watch.members.copy()

@@ -1,8 +1,9 @@
 """``Service(rejoin=True)``: a member that joins again after each exclusion, while the block of its service continues.
 
-The memberships follow each other in a task of their own. Between two of them the member *is away*, and its tools make
-their calls as a client does. Before it joins again, its states are made as they were at first, and each tool has
-dropped what it knew of the last membership (``Hooks.on_close``). So the group cannot tell it from a restarted program.
+The memberships follow each other in a task of their own. Between two memberships the member *is away*, and its tools
+make their calls as a client does. Before the member joins again, its states are reset to their initial values, and each
+tool has dropped what it knew of the last membership (``Hooks.on_close``). So to the group, the member looks like a
+restarted program.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from vsync.tools.rpc.background import RETRY_SECONDS, in_background
 
 @contextlib.asynccontextmanager
 async def rejoining(member: Member) -> AsyncIterator[None]:
-    """Join, and be a member during the block whenever that is possible."""
+    """Join the group, and join it again after each exclusion, until the ``async with`` block ends."""
     initial = await member.states.transferable.save_whole()
     has_joined, is_over, has_left = asyncio.Event(), asyncio.Event(), asyncio.Event()
 

@@ -1,7 +1,8 @@
-"""Where fencing tokens continue: after a start without a state, and after a forced quorum.
+"""The number from which fencing tokens continue, after a service has started without a state or after a forced quorum.
 
-Tokens are counted on from a time in microseconds, and more slowly than that time passes. The nodes that a forced quorum
-evicts may have handed out tokens of which the others know nothing, but those are below the time of its era.
+Tokens count up from a time in microseconds, and they grow more slowly than this time does. The nodes that a forced
+quorum evicts may have handed out tokens of which the others know nothing. But those tokens are below the time at which
+the new era began.
 
 Spec: Watermarks.
 """
@@ -19,11 +20,14 @@ def era_of(process: Process) -> int:
 
 
 def last_token_before(era: int) -> int:
-    """Return a number that covers the tokens of earlier eras: the end of the second in which this one began."""
+    """Return an upper bound for the fencing tokens that were handed out before ``era``; 0 for era 0.
+
+    The bound is the end of the second in which the era began, in microseconds.
+    """
     return (EPOCH_SECONDS + era + 1) * 1_000_000 if era else 0
 
 
 async def last_token(process: Process) -> int:
-    """Return a number that covers all tokens so far."""
+    """Return an upper bound for all fencing tokens that the cluster has handed out so far."""
     watermark = await process.raise_watermark(TOKENS, 0)
     return max(watermark.value, watermark.clock, last_token_before(era_of(process)))

@@ -1,6 +1,7 @@
-"""The functions of tools that a member calls, in the order of a member's life.
+"""The callbacks that tools register with a member, listed in the order of the member's life.
 
-A hook is open to any number of tools. What only recovery, access control or migration does is in ``parts``.
+Any number of tools may add to a hook. The special interfaces of recovery, access control and migration are in
+``parts``.
 """
 
 from __future__ import annotations
@@ -18,7 +19,10 @@ from vsync.types import Address
 
 @define(kw_only=True)
 class Hooks:
-    """Any tool may add its functions. Those of a list are called in its order."""
+    """The callbacks of tools that a member calls when it joins, while it serves, and when it leaves.
+
+    Any tool may add its functions. The functions in a list are called in the order of the list.
+    """
 
     # -- Joining --------------------------------------------------------------------------------
 
@@ -35,12 +39,13 @@ class Hooks:
     on_copies: list[Callable[[Answer, Address], object]] = Factory(list)  # a member has copied its reply to the group
     on_era: list[Callable[[int], object]] = Factory(list)  # a part of the history may be lost
     on_level: list[Callable[[], object]] = Factory(list)  # the level has risen, at the same point at all members
-    # By entry: serves a request together with the like ones that follow, and returns the first event that it has left.
+    # By entry: a function that serves a request and the similar requests that follow it. It returns the first event
+    # that it has not served.
     runs: dict[str, Callable[[Message[Any], Iterator[Any]], Any]] = Factory(dict)
 
     # -- Leaving --------------------------------------------------------------------------------
 
     before_leaving: list[Work] = Factory(list)  # the block of the service has ended, but the member still serves
-    # It is no longer a member. A tool drops here what it knows of the membership, since another may follow: after an
-    # exclusion (``rejoining``), or if a joiner starts over before it is admitted (``Recovery``).
+    # These run when the membership has ended. A tool drops what it knows of the membership, since another may follow:
+    # after an exclusion (``rejoining``), or if a joiner starts over before it is admitted (``Recovery``).
     on_close: list[Callable[[], object]] = Factory(list)

@@ -21,42 +21,57 @@ from vsync.types import Address
 
 
 class RecoveryPart(Protocol):
-    """The log of a member, and the watch over its health. ``vsync.tools.durability.recovery`` implements it."""
+    """What a member needs from ``Recovery``, which writes its log and monitors its health.
+
+    ``vsync.tools.durability.recovery`` implements this protocol.
+    """
 
     def serving(self) -> AbstractAsyncContextManager[None]:
-        """Decide whether to join the group or to restart it from the log, and then enclose the member's ``serving``."""
+        """Return a context manager that joins the group, or restarts it from the log, and then serves requests."""
 
     def reply_when_logged(self, request: Request) -> None:
         """Answer a barrier when all earlier updates are on disk."""
 
     def are_enough(self, members: Iterable[Address]) -> bool:
-        """Whether these members could acknowledge updates without the others."""
+        """Return whether ``members`` alone have enough logs to acknowledge updates."""
 
     def delay_client(self, request: Request) -> bool:
-        """Take a client's request for the entries, and return True if it is answered later."""
+        """Offer ``Recovery`` a client's request for the table of entries, in case it wants the client to wait.
+
+        Returns True if ``Recovery`` will answer the request later, and False if the member should answer it now.
+        """
 
     def session_renewed(self, process: Address) -> None:
-        """Note that this process continues a session."""
+        """Notify ``Recovery`` that ``process`` has renewed a session, which it continues after an exclusion."""
 
     def hang_reported(self, hang: Hang, daemon: Address) -> None:
-        """Take a daemon's report that a member hangs."""
+        """Handle a daemon's report that a member hangs."""
 
 
 class AccessPart(Protocol):
     """Decides who may join and get the state. ``vsync.tools.members.protection`` implements it."""
 
     def check_is_complete(self) -> None:
-        """Raise ``Refused`` if a process could evade the checks by joining. This is called before each membership."""
+        """Raise ``Refused`` if the access control has a gap, because any process could evade it by joining the group.
+
+        This is called before each join.
+        """
 
     def join(self, create: bool) -> AbstractAsyncContextManager[Group]:
-        """Get admitted, and enclose the member's own ``join``. It may create the group only if ``create``."""
+        """Return a context manager that gets this member admitted, joins the group, and yields the ``Group``.
+
+        If the group does not exist, it is created only if ``create`` is true.
+        """
 
     def is_admitted(self, process: Address) -> bool:
-        """Whether a process that has shown the group's credentials may have the state."""
+        """Return whether ``process``, which has shown the group's credentials, may also get the state."""
 
 
 class MigrationPart(Protocol):
     """Lets a successor take the rank of a member. ``vsync.tools.coordination.migration`` implements it."""
 
     def ranked(self, view: tuple[Address, ...]) -> tuple[Address, ...]:
-        """Take the members of the group's present view, and return those that have a rank, in its order."""
+        """Return the members of ``view`` that have a rank, in the order of their ranks.
+
+        During a migration, only one of the old member and its successor has a rank.
+        """

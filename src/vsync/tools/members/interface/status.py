@@ -13,11 +13,11 @@ from vsync.tools.rpc.caller import Caller
 
 
 class Status:
-    """The status of one member. Tools only read it."""
+    """Records whether a service is currently a member of its group, and if not, why. Tools only read it."""
 
     def __init__(self, name: str) -> None:
         self._name = name  # of the service
-        self.caller: Caller | None = None  # that of the process as which it last joined
+        self.caller: Caller | None = None  # the caller of the process in which the service last joined
         self.is_open = False  # whether it has joined, and has not stopped serving
         self.exclusion = ""  # why it is no longer a member, although its process runs
         self.rejoins = False  # whether it is in a block that continues after an exclusion
@@ -25,16 +25,19 @@ class Status:
 
     @property
     def has_joined(self) -> bool:
-        """Whether it is a member, or has been one."""
+        """Whether the service is a member of its group, or has ever been one."""
         return self.caller is not None
 
     @property
     def is_excluded(self) -> bool:
-        """Whether it has joined, and has been excluded since."""
+        """Whether the service has joined its group, and has been excluded since."""
         return bool(self.exclusion or (self.caller and self.caller.process.ended))
 
     def serves(self, caller: Caller) -> bool:
-        """Whether this is a member as the process of a caller, so that its calls can use the replicas."""
+        """Return whether the service is currently a member in the process of ``caller``.
+
+        If so, the calls of that process can use the local replicas.
+        """
         return self.is_open and self.caller is caller and not self.is_excluded and not self.is_away
 
     def check_not_excluded(self) -> None:
@@ -45,13 +48,19 @@ class Status:
             raise Excluded(self.caller.process.ended)
 
     async def begin_call(self) -> None:
-        """``check_not_excluded`` for the start of an ``async`` call. It waits only in a dead simulated process."""
+        """Raise ``Excluded`` if this service has been excluded. Use this at the start of an ``async`` call.
+
+        It is ``check_not_excluded``, except that in a simulation it may wait if the process is dead.
+        """
         if self.is_excluded:
             await count_failed_call()
             self.check_not_excluded()
 
     def check_open(self) -> None:
-        """Raise ``Excluded`` or ``Refused``, unless this is a member."""
+        """Raise an error unless the service is currently a member of its group.
+
+        The error is ``Excluded`` after an exclusion, and otherwise ``Refused``.
+        """
         self.check_not_excluded()
         if not self.is_open and self.is_away:
             raise Excluded(f"this member of {self._name!r} was excluded, and has yet to join again")

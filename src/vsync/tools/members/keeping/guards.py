@@ -1,6 +1,7 @@
-"""The blocks around the running code that the loss of a lease or a session interrupts.
+"""Tracks the enclosing *guarded* blocks, which are interrupted when a lease or a session is lost.
 
-Inside them, that interruption looks like any other cancellation, above all in a child task. Here code can ask for it.
+Inside such a block, the interruption looks like any other cancellation, above all in a child task. This module lets
+code find out whether a loss is the cause.
 """
 
 from __future__ import annotations
@@ -13,7 +14,10 @@ _CLOCK: Final = count(1)
 
 
 class Guard:
-    """One such block, as a context manager. Each knows only the next outer one, since a task may be in thousands."""
+    """A context manager that marks its block as one that the loss of a lease or a session interrupts.
+
+    Each guard links only to the next outer guard, since a task may be inside thousands of them.
+    """
 
     def __init__(self) -> None:
         self._outer: Guard | None = None
@@ -21,7 +25,7 @@ class Guard:
         self._fired_at = 0
 
     def fire(self) -> None:
-        """Note that a loss has begun to interrupt the block."""
+        """Record that the block is now being interrupted, because its lease or its session is lost."""
         if self._is_open and not self._fired_at:
             self._fired_at = next(_CLOCK)
 
@@ -34,13 +38,19 @@ class Guard:
 
 
 class GuardsAround:
-    """The guards that the running code is in now."""
+    """Remembers the guarded blocks that enclose the running code, to check later whether one is being interrupted.
+
+    A guarded block is interrupted when its lease or its session is lost.
+    """
 
     def __init__(self) -> None:
         self._innermost, self._since = _INNERMOST.get(), next(_CLOCK)
 
     def are_interrupting(self) -> bool:
-        """Whether one of them has fired since then, and its block has not ended yet."""
+        """Return whether a lost lease or session is interrupting one of the enclosing blocks.
+
+        Only an interruption counts that began after this object was created, and whose block has not ended yet.
+        """
         guard = _first_open(self._innermost)
         while guard and guard._fired_at < self._since:
             guard = _first_open(guard._outer)
@@ -48,7 +58,10 @@ class GuardsAround:
 
 
 def _first_open(guard: Guard | None) -> Guard | None:
-    """A task may have outlasted the blocks in which it was started."""
+    """Return the innermost guard, from ``guard`` outwards, whose block is still open; None if there is none.
+
+    Ended blocks have to be skipped, because a task may outlive the blocks in which it was started.
+    """
     while guard and not guard._is_open:
         guard = guard._outer
     return guard

@@ -1,7 +1,8 @@
-"""What a node's next process asks when it has joined the group of a session, to find out whether that still lasts.
+"""The requests by which a node's new process finds out, after an exclusion, whether a session is still alive.
 
-The session can have ended in two places meanwhile. The oldest member of a service may have timed it out, and released
-what it held there. Or the daemon may have, whose *stand-in* keeps the group for a process that is frozen.
+The session can have expired in two places meanwhile. The oldest member of a service may have timed it out, and released
+what it held there. Or the daemon may have timed it out. While a process is frozen, the daemon keeps the session's group
+alive with a substitute member, the *stand-in*.
 
 Spec: Ownership (Renew).
 """
@@ -27,12 +28,16 @@ class Expired(VsyncError):
 
 
 async def renew_at(caller: Caller, service: str, session: str) -> list[str] | None:
-    """Renew a session at a service. Return the items in which it holds something, or None if there are no members."""
+    """Notify ``service`` that a session continues after an exclusion, so that its timeout there is cancelled.
+
+    Returns the names of the items in which the session still holds something, or None if the service has no members.
+    Raises ``Expired`` if the service refuses.
+    """
     while True:
         try:
             watch = await caller.watches.of(service)
         except Unanswered:
-            return None  # a later member sees the group
+            return None  # a later member will see that the session's group exists
         try:
             replies = await caller.ask(watch, RENEW, session, "cbcast", 1, list[str])
         except Unanswered:
@@ -44,7 +49,12 @@ async def renew_at(caller: Caller, service: str, session: str) -> list[str] | No
 
 
 async def relieve_stand_in(process: Process, membership: Membership) -> None:
-    """Raise ``Expired`` if a stand-in has timed the session out. Its marker would cut the next timeout short."""
+    """Wait until the daemon's stand-in has left the session's group, and raise ``Expired`` if the session timed out.
+
+    The stand-in is a substitute member that keeps the group alive while the holder is frozen. If it has timed the
+    session out, it has left a marker, which would make the members skip the session's next timeout. So the session
+    cannot continue.
+    """
     while membership.view and len(membership.view.members) > 1:
         if await anext(membership, None) is None:
             raise Expired(FROZEN)

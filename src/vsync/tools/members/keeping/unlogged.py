@@ -1,11 +1,11 @@
-"""Notices that a service without a log has lost what a session held there.
+"""Detects that a service without a log has lost what a session held there.
 
-A client puts an ephemeral key, and then all members of the service fail. New members begin with an empty map, and have
-never heard of the session, so they cannot tell its holder. The holder therefore remembers which group had its keys, and
-the name of that group's state (``lineage``). If either has changed, the keys are gone.
+Suppose that a client puts an ephemeral key, and then all members of the service fail. New members begin with an empty
+map, and have never heard of the session, so they cannot notify its holder. The holder therefore remembers which group
+had its keys, and the id of that group's state (``lineage``). If either has changed, the keys are gone.
 
-But the service may have got ``Recovery`` by a rolling restart, of which no client is told. So a new group that has a
-log is asked whether it still has keys or jobs of the session.
+But the service may have got ``Recovery`` by a rolling restart, of which clients are not notified. So if the new group
+has a log, the holder asks whether the group still has keys or jobs of the session.
 """
 
 from __future__ import annotations
@@ -20,14 +20,18 @@ from vsync.tools.rpc.replies import EntryFailed
 
 
 class UnloggedServices:
-    """What one session knows of the services without a log, by their names."""
+    """Detects, for one session, that a service without a log has lost the session's keys or jobs."""
 
     def __init__(self) -> None:
-        self.groups: dict[str, object] = {}  # the system and the group that have its keys; a tool enters them
-        self._lineages: dict[str, str] = {}  # the name of the state, as last heard
+        # By service: the run of the cluster and the group that have the session's keys. Tools fill this in.
+        self.groups: dict[str, object] = {}
+        self._lineages: dict[str, str] = {}  # by service: the id of its state, as last heard
 
     async def has_lost_state(self, caller: Caller, service: str, session: str) -> bool:
-        """Ask whether a service has begun again without the session's keys. Raises as a call does."""
+        """Return whether ``service`` has restarted with an empty state, and so has lost the session's keys or jobs.
+
+        This may ask the service, and raises ``CallFailed`` or ``Excluded`` if that fails.
+        """
         watch = await caller.watches.of(service)
         group = caller.process.system, watch.address
         if self.groups.get(service, group) != group:
@@ -43,7 +47,11 @@ class UnloggedServices:
 
 
 async def _has_recovered(caller: Caller, watch: GroupWatch, session: str) -> bool:
-    """Locks and results prove nothing, since the session may have got them from the new group."""
+    """Return whether a restarted service has recovered the session's keys or jobs from a log.
+
+    Only maps and queues count. Locks and remembered results prove nothing, since the session may have got them after
+    the restart.
+    """
     try:
         with caller.repeating():
             items = await renew_at(caller, watch.name, session) if await _has_log(caller, watch) else None
@@ -53,7 +61,10 @@ async def _has_recovered(caller: Caller, watch: GroupWatch, session: str) -> boo
 
 
 async def _has_log(caller: Caller, watch: GroupWatch) -> bool:
-    """Ask whether a service has a log now; ``watch.entries`` may be older than that. Raises as ``ask`` does."""
+    """Ask a service for its current entries, and return whether they show that it has a log.
+
+    The cached ``watch.entries`` may be from before the log was added. Raises as ``Caller.ask`` does.
+    """
     (reply,) = await caller.ask(watch, ENTRIES, None, "cbcast", 1, dict[str, Primitive | None])
     watch.entries |= reply.body
     return LOGGED in watch.entries
