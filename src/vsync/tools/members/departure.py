@@ -94,7 +94,7 @@ class Departure:
         self._is_relied_on |= request.sender != self._member.group.me and not self._is_older(request.sender)
         return self._stays
 
-    async def wait_for_another_holder(self) -> None:
+    async def wait_until_state_is_safe(self) -> None:
         """Wait until another member is sure to keep the service's state, so that this member may leave.
 
         Raises ``Excluded`` if this member fails first.

@@ -27,7 +27,7 @@ from vsync.tools.rpc.envelopes import ENTRIES
 from vsync.tools.rpc.replies import ALL
 
 ROUND_SECONDS_MIN, ROUND_SECONDS_MAX = 0.05, 1.0
-PATIENCE_SECONDS: Final = 0.25
+LATE_AFTER_SECONDS: Final = 0.25
 """Answers are late after this long, plus twice the time that the last ones took: a service may be slow at all times."""
 
 
@@ -120,25 +120,25 @@ class ServiceClock:
 
         Spec: Ownership!Tick.
         """
-        time, member, patience = asyncio.get_running_loop().time, self._member, PATIENCE_SECONDS
+        time, member, late_after = asyncio.get_running_loop().time, self._member, LATE_AFTER_SECONDS
         while True:
             while not any(each().in_order for each in self.deadlines):
                 self._planned = self._stops = math.inf
                 await self._sleep(None)
             began = time()
-            self._planned, self._stops = began + ROUND_SECONDS_MAX, began + ROUND_SECONDS_MAX + patience
+            self._planned, self._stops = began + ROUND_SECONDS_MAX, began + ROUND_SECONDS_MAX + late_after
             while time() < self._planned:
                 self._planned = min(self._planned, max(self._next_deadline(), began + ROUND_SECONDS_MIN, time()))
                 if not await self._sleep(self._planned):
                     break
             await member.caller.ask(member.watch, ENTRIES, True, "cbcast", ALL)
-            if (took := time() - self._planned) > patience:
+            if (took := time() - self._planned) > late_after:
                 self._lost_seconds += time() - began
             else:
                 self.counted = self._planned - self._lost_seconds + 1e-9
                 self.has_counted.set()
                 self.has_counted.clear()
-            patience = PATIENCE_SECONDS + 2 * min(took, patience)  # one hang does not make the next one usual
+            late_after = LATE_AFTER_SECONDS + 2 * min(took, late_after)  # one hang does not make the next one usual
 
     def _next_deadline(self) -> float:
         """Return the earliest deadline that is not yet due, as a time of the event loop; infinity if there is none.

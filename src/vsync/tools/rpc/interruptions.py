@@ -24,12 +24,13 @@ class _Interruption(NamedTuple):
 def interrupt(task: asyncio.Task[Any]) -> None:
     """Cancel a task in order to interrupt its ``async with`` block.
 
-    Before Python 3.13, the cancel message records how often the task was cancelled before; see ``cancellations_over``.
+    Before Python 3.13, the cancel message records how often the task was cancelled before. ``finished_cancellations``
+    reads this number.
     """
     task.cancel(_message_for(task) if sys.version_info < (3, 13) else None)
 
 
-def cancellations_over(error: BaseException) -> int:
+def finished_cancellations(error: BaseException) -> int:
     """Return how many earlier cancellations a task had already finished handling when it got ``error``.
 
     ``Task.cancelling`` may still count them, so the caller has to ignore that many. The number is known only if the

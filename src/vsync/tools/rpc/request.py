@@ -116,7 +116,7 @@ class Request(Generic[T]):
         """Whether the request was addressed to this member alone, rather than to all members of the service."""
         return self._ask.single is not None and self._ask.single.get(self._process.address) == self._service
 
-    def _speak_for(self, group: Address) -> None:
+    def _answer_for_group(self, group: Address) -> None:
         """Make this member's answer the final one for the whole group, so that the caller waits for no other member.
 
         The group gets a copy of the answer.

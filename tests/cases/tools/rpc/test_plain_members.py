@@ -47,7 +47,7 @@ async def test_a_plain_member_leaves_a_service_before_any_call(live: Live) -> No
 
 def test_a_plain_member_that_was_not_told_leaves_at_the_first_update(monkeypatch) -> None:
     """The oldest member does not notice one that joins in the same view as a service."""
-    monkeypatch.setattr("vsync.tools.members.member.Member._greet_plain_joiner", lambda self, view: None)
+    monkeypatch.setattr("vsync.tools.members.member.Member._dismiss_plain_joiner", lambda self, view: None)
 
     async def main(node):
         map = build(service := tools.Service(node, "s"))
