@@ -113,7 +113,10 @@ class Departure:
                 return
             if len(replies.members) == 1 and not is_reported:
                 is_reported = True
-                event = "the last holder of a state stays until another member joins; catch LockLost inside the service"
+                event = (
+                    "this member has the last copy of the state, so it stays until another member joins; "
+                    "to avoid this, catch LockLost inside the service"
+                )
                 member.log.warning(event, group=member.name)
             await asyncio.sleep(RETRY_SECONDS)
 
