@@ -166,3 +166,26 @@ def test_a_win_stays_a_win_when_its_moves_are_tried_with_the_right_protocol():
         assert entries(student)[0].startswith("4 moves · broken protocol · won · ")
         student.opens_earlier_run(win)
         student.sees("You win, with 4 moves")
+
+
+@pytest.mark.long
+def test_a_win_stays_in_the_list_when_its_moves_are_continued_with_the_right_protocol():
+    win = solution_of(ALL[2])
+    with served_lessons() as server, student_at(f"{server.address}#3.5") as student:
+        student.makes(*win, "Now try the right protocol", "settle", "Reset")
+        student.opens_earlier_run(win)
+        student.sees("You win, with 4 moves")
+
+
+@pytest.mark.long
+def test_forward_stops_before_a_move_that_the_protocol_forbids_and_loses_no_move():
+    """With the right protocol, A has not yet sent the packet of the sixth move."""
+    win = [*solution_of(ALL[11])[:4], "arrive A>B", "arrive A>C", "settle"]
+    with served_lessons() as server, student_at(f"{server.address}#12.5") as student:
+        student.makes(*win, "Side by side", "Back", "Back", "Right protocol")
+        for _ in range(2):
+            student.page.click("button[name=Forward]")
+            student.sees("This protocol does not allow your next move, “arrive A>C”.", "#notice")
+        student.looks("forward-notice")
+        student.makes("Broken protocol", "Forward", "Forward")
+        assert student.has_made() == win

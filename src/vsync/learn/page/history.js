@@ -1,7 +1,8 @@
 // The runs that a student has made on one page, in all tabs and with all servers.
 //
 // Each run is kept under a key of its own, which has its moves. So tabs never write over each other's runs, as they would
-// in one shared list. A run that is only continued gives way to the longer one. One that was replaced stays.
+// in one shared list. A run that is only continued gives way to the longer one. One that was replaced stays,
+// and so does a win whose moves are continued with the right protocol.
 "use strict";
 
 const EARLIER_RUNS_MAX = 20;
@@ -53,8 +54,9 @@ class RunHistory {
     if (before && !continuesRun(allMoves(run), allMoves(before))) {
       this.store({ ...before, isReplaced: true });
       if (isReset) inThisTab("resets", [...RunHistory.resets.set(this.page, before)]);
-    } else if (before && this.isWork(before) && this.keyOf(before) !== this.keyOf(run) && !kept(this.keyOf(before))?.isReplaced) {
-      keep(this.keyOf(before), null);
+    } else if (before && this.isWork(before) && this.keyOf(before) !== this.keyOf(run)) {
+      const shorter = kept(this.keyOf(before)), isWinOfOtherProtocol = shorter?.violated?.length && shorter.protocol !== run.protocol;
+      if (!shorter?.isReplaced && !isWinOfOtherProtocol) keep(this.keyOf(before), null);
     }
     this.store(this.shown = run);
     keep(this.key, { ...run, version: WORK_VERSION });

@@ -59,11 +59,13 @@ class Run {
 
   // Goes to the run that `wanted` describes after the earlier jobs. A quiet move is not announced to a screen reader.
   // A still one is not played. Moves that are replayed may be impossible with this protocol, and the student is told so.
-  go(wanted, { isQuiet, isStill, isReset, isReplayed } = {}) {
+  // Forward stops before such a move, which the other protocol can then still make.
+  go(wanted, { isQuiet, isStill, isReset, isReplayed, isForward } = {}) {
     enqueue(async () => {
       const { moves = this.frame.moves, protocol = this.protocol, compares = !!this.other, job, ...rest } = wanted();
       const ahead = rest.ahead ?? (moves === this.frame.moves && !job ? this.ahead : []);
       const before = this.frame, frame = await this.asked(protocol, moves, job);
+      if (isForward && frame.moves.length < moves.length) return notice(`This protocol does not allow your next move, “${moves.at(-1)}”.`);
       Object.assign(this, { frame, protocol, ahead });
       this.other = compares ? await this.asked(this.otherProtocol, frame.moves) : null;
       this.keep(isReset);
@@ -188,7 +190,7 @@ class Run {
     const cut = change => () => this.go(() => {
       const all = [...this.frame.moves, ...this.ahead], place = Math.max(first, this.frame.moves.length + change);
       return { moves: all.slice(0, place), ahead: all.slice(place) };
-    });
+    }, { isForward: change > 0 });
     const fork = () => { keep(`${this.key} forks`, [...this.forks, { moves: this.frame.moves, protocol: this.protocol }]); this.show(); };
     const canReturn = !!replaced && (String(replaced.moves) !== String(this.frame.moves) || String(replaced.ahead) !== String(this.ahead));
     return [
