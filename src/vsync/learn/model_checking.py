@@ -4,6 +4,9 @@
 
 That alone would accept a rule that never lets anything happen, such as `Deliverable(...) == FALSE`. So a step also
 names states that must stay reachable, and the same run of TLC watches for them.
+
+A small model also accepts some wrong rules, whose harm needs more processes or messages than it has. So a rule that
+passes is then compared with the lesson's own rule, by `vsync.learn.comparison`.
 """
 
 from __future__ import annotations
@@ -11,7 +14,7 @@ from __future__ import annotations
 import json
 import re
 import tempfile
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from textwrap import shorten
@@ -21,6 +24,7 @@ import attrs
 
 from vsync.errors import EngineTimeout, InputError
 from vsync.files.locate import module_folders, spec_directory
+from vsync.learn.comparison import LESSON, STUDENT, compared, head_of, is_action, larger_model, version_of
 from vsync.learn.counterexamples import run_of
 from vsync.learn.lesson import Lesson
 from vsync.learn.lesson_models import OF_STEP, named_in, written_model
@@ -45,9 +49,18 @@ _UNASSIGNED: Final = re.compile(
 """What `vsync.modelcheck.tlc.causes` says about variables without a value."""
 _KEYS: Final = {"VsyncPremises": "reach", OF_STEP: "model"}
 """The modules in which TLC gets the formulas of a step, each with their key."""
-_KINDS: Final = {r"\{|-?\d+\.\.": "a set", "<<": "a list", "TRUE|FALSE": "TRUE or FALSE", r"-?\d": "a number"}
+_KINDS: Final = {
+    r"\{|-?\d+\.\.": "a set", "<<": "a list", "TRUE|FALSE": "TRUE or FALSE", r"-?\d": "a number", r"\[": "a record",
+}  # fmt: skip
 """How TLC begins to print a value of each kind, and what the lessons call that kind."""
-_GIVES: Final = "vsync: gives"
+_TRACED: Final = re.compile(r'<<\s*"vsync: (\w+)",\s*(.*?)\s*>>', re.DOTALL)
+"""A label and a value, as the rule of ``_Edit.tracing`` prints them."""
+_NO_SET: Final = re.compile(
+    r"is an element of the \w+ (.*)|is in the \w+:? (.*)|quantifier bound (.*)|when S: (.*) is not enumerable"
+    r"|compute cardinality of the value (.*)"
+)
+"""How TLC says that a value is used as a set, although it is none. The group that matches has the value."""
+_ONLY_SMALL: Final = "only the small one was used."
 _SPELLINGS: Final = {
     "≤": "<=", "≥": ">=", "≠": "#", "∧": "/\\", "∨": "\\/", "¬": "~", "⇒": "=>", "∀": "\\A", "∃": "\\E", "∈": "\\in",
     "∉": "\\notin", "’": "'", "′": "'", "“": '"', "”": '"', "−": "-", "–": "-", "\u00a0": "an ordinary space",
@@ -67,9 +80,11 @@ def model_checked(
 
     The result has a `sentence`, which ends with any warnings, and one of these as its `verdict`:
 
-    - "holds": nothing is violated, and each state of `reach` is reached;
-    - "blocked": nothing is violated, but one of them is not reached;
-    - "undecided": nothing is violated, and `reach` is empty or TLC is not done in time;
+    - "holds": nothing is violated, each state of `reach` is reached, and the text agrees with the lesson's rule in the
+      larger model, if there is one;
+    - "blocked": nothing is violated, but a state of `reach` is not reached;
+    - "undecided": nothing is violated, but `reach` is empty, TLC is not done in time, the larger model cannot evaluate
+      the text, or the text differs from the lesson's rule. A difference comes with the `values` that the rules read;
     - "violated": it also has the `violated` property, the `steps` of the counterexample, and, if that has service
       events, the `run` and the checker's `violations`;
     - "not judged": TLC cannot read or evaluate the text.
@@ -83,24 +98,28 @@ def model_checked(
     }
     with tempfile.TemporaryDirectory(prefix="vsync-rule-") as directory:
         folder = Path(directory)
-        model = written_model(description, load_models(spec_directory()), folder)
+        models = load_models(spec_directory())
+        model = written_model(description, models, folder)
         library = (folder, *module_folders())
         search = partial(run_tlc, model.module, model.config, library=library, timeout_seconds=seconds, brief=True)
+        # The comparison has a time limit of its own, since it has to run even if the small model has used all of its.
+        compare = partial(_after_comparison, edit, larger_model(model, models), folder, seconds and SECONDS_MAX)
         edit.write(folder, edit.text)
         try:
             tlc = search(premises=[*watches])
         except EngineTimeout:
             sentence = (
-                f"TLC has found no violation in {seconds} s, but is not done, so your rule may still be wrong. "
-                "Does it let a process try again without end? Then there are infinitely many states."
+                f"TLC has found no violation in the small system in {seconds} s, but is not done, so your rule may "
+                "still be wrong. Does it let a process try again without end? Then there are infinitely many states."
             )
-            return {"verdict": "undecided", "sentence": sentence}
+            return compare("undecided", sentence)
         warnings = "".join(f" Warning: {edit.without_places(each)}" for each in tlc.warnings)
         if tlc.verdict is TlcVerdict.HOLDS:
             verdict, sentence = _without_violation(tlc, watches, Configuration.read(model.config))
-            return {"verdict": verdict, "sentence": sentence + warnings}
+            found = {"verdict": verdict, "sentence": sentence} if verdict == "blocked" else compare(verdict, sentence)
+            return found | {"sentence": found["sentence"] + warnings}
         if not (tlc.violated and tlc.counterexample):
-            problem = edit.problem(tlc, partial(_wrong_kind, edit, folder, search))
+            problem = edit.problem(tlc, partial(_traced_error, edit, folder, search))
             return {"verdict": "not judged", "sentence": problem.replace(directory, "")}
         result = ModelResult(model=model, tlc=tlc, reasons=())
         steps = [[step.action, *step.changes] for step in described_steps(result, library=library)[1:]]
@@ -134,8 +153,10 @@ def recording_of(lesson: Lesson) -> bytes | None:
 
 
 def digests_of(descriptions: Sequence[str], models: Sequence[Model]) -> dict[str, str]:
-    """Return the digests of steps' models. A recorded run depends on all of a model, not only on the quoted rule."""
-    return model_digests([named_in(each, models) for each in dict.fromkeys(descriptions)], module_folders())
+    """Return the digests of steps' small and larger models. A result depends on all of a model, not just the rule."""
+    small = [named_in(each, models) for each in dict.fromkeys(descriptions)]
+    larger = [model for each in small if (model := larger_model(each, models))]
+    return model_digests([*small, *larger], module_folders())
 
 
 def _without_violation(tlc: TlcResult, watches: Mapping[Premise, str], config: Configuration) -> tuple[str, str]:
@@ -152,22 +173,75 @@ def _without_violation(tlc: TlcResult, watches: Mapping[Premise, str], config: C
     return "holds", f"{tried} The system can still do its work. {_limits(config)}"
 
 
-def _wrong_kind(edit: _Edit, folder: Path, search: Callable[[], TlcResult]) -> str | None:
-    """Return what the rule must give, if the student's gives another kind of value than the original.
+def _after_comparison(
+    edit: _Edit, larger: Model | None, folder: Path, seconds: float | None, verdict: str, sentence: str
+) -> dict[str, Any]:
+    """Compare the student's rule with the lesson's, and return the final result of the check.
 
-    TLC notices that only where another definition uses the value. So it searches again, and prints both values.
+    ``verdict`` and ``sentence`` come from the small model, which has found nothing wrong. The comparison can change
+    the verdict only to "undecided", since a rule that differs from the lesson's may be right too.
     """
-    edit.write(folder, edit.printing_both())
+    if larger is None:
+        return {"verdict": verdict, "sentence": f"{sentence} This module has no larger model, so {_ONLY_SMALL}"}
+    if edit.text == definition_of(edit.rule).rstrip():
+        return {"verdict": verdict, "sentence": sentence}
+    try:
+        comparison = compared(edit.rule, edit.text, larger, folder, seconds)
+    except EngineTimeout:
+        late = f"TLC could not compare your rule with the lesson's in a larger system within {seconds} s."
+        return {"verdict": "undecided", "sentence": f"{late} {sentence}"}
+    if difference := comparison.difference:
+        differs = (
+            f"Your rule differs from the lesson's. In a random run of a larger system, {difference.sentence}. "
+            "The small model has found no harm in that, but it cannot show every mistake."
+        )
+        return {"verdict": "undecided", "sentence": f"{differs} {sentence}", "values": difference.values}
+    if comparison.tlc.verdict is not TlcVerdict.HOLDS:
+        problem = edit.problem(comparison.tlc, lambda: None).replace(str(folder), "")
+        fails = "TLC cannot evaluate your rule in a larger system, so it cannot compare the rule with the lesson's."
+        return {"verdict": "undecided", "sentence": f"{fails} {problem} {sentence}"}
+    if not comparison.is_rule_used:
+        return {"verdict": verdict, "sentence": f"{sentence} The larger model does not use this rule, so {_ONLY_SMALL}"}
+    agrees = "Your rule also agrees with the lesson's in random runs of a larger system."
+    return {"verdict": verdict, "sentence": f"{sentence} {agrees}"}
+
+
+def _traced_error(edit: _Edit, folder: Path, search: Callable[[], TlcResult]) -> tuple[int, str | None] | None:
+    """Find the line of the student's rule that causes an error for which TLC names no such line.
+
+    TLC searches again, and prints each line that it enters and each value that the rule gives. If the error occurs
+    within the rule, the result is the last line entered, and None. If the rule gives another kind of value than the
+    lesson's, the result is line 1 and a sentence that says so. Otherwise the result is None.
+    """
+    edit.write(folder, edit.tracing())
     try:
         printed = search().printed
     except EngineTimeout:
         return None
-    for place, line in enumerate(printed[:-2]):
-        if line.strip('"') == _GIVES:
-            right, own = printed[place + 1 : place + 3]
-            if (kind := _kind_of(right)) and kind != _kind_of(own):
-                return f"this rule must give {kind}, but it gives {shorten(own, 60)}"
-    return None
+    line = None  # the line that TLC is evaluating, or None outside the rule
+    for label, value in (found.groups() for each in printed if (found := _TRACED.fullmatch(each))):
+        if label == "lesson":
+            line, right = 1, value
+        elif label == "line" and line:
+            line = int(value)
+        elif label == "student":
+            line = None
+            for expected, given in zip(_kinds_in(right), _kinds_in(value), strict=False):
+                if expected != given:
+                    return 1, f"this rule must give {expected}, but it gives {shorten(value, 60)}"
+    return (line, None) if line else None
+
+
+def _kinds_in(value: str) -> Iterator[str]:
+    """Yield the kind of a value that TLC has printed, and then a more exact kind if the value has elements.
+
+    For `{1, 2}`, these are "a set" and "a set in which each element is a number".
+    """
+    if kind := _kind_of(value):
+        yield kind
+    opening = re.match(r"(?:\{|<<)\s*", value)
+    if opening and (element := _kind_of(value[opening.end() :])):
+        yield f"{kind} in which each element is {element}"
 
 
 def _kind_of(value: str) -> str | None:
@@ -192,22 +266,31 @@ class _Edit:
         """Write the module into a folder, with a text in place of the rule."""
         (folder / module_of(self.rule).name).write_text(f"{self.before}\n{text}\n{self.after}", encoding="utf-8")
 
-    @property
-    def head(self) -> str:
-        """The name of the rule, with its parameters."""
-        return " ".join(definition_of(self.rule).partition("==")[0].split())
+    def tracing(self) -> str:
+        """Return a version of the student's rule that prints what ``_traced_error`` needs.
 
-    def printing_both(self) -> str:
-        """Return a rule that gives what the student's does, after it has printed the original's value and that one."""
-        name = self.rule.partition("!")[2]
-        right, own = f"0{name[1:]}", f"1{name[1:]}"  # names of the same length keep the columns of conjuncts
-        values = (f'"{_GIVES}"', self.head.replace(name, right, 1), self.head.replace(name, own, 1))
-        prints = " /\\ ".join(f"VsyncPrinter!PrintT({value})" for value in values)
+        It prints the value of the lesson's rule, then the number of each line with a conjunct that TLC enters, and
+        last its own value. The value of an action is whether it is enabled.
+        """
+
+        def prints(label: str, expression: object) -> str:
+            return f'VsyncPrinter!PrintT(<<"vsync: {label}", {expression}>>)'
+
+        lines = []
+        codes = without_comments(self.text).split("\n")
+        for number, (line, code) in enumerate(zip(self.text.split("\n"), codes, strict=True), start=1):
+            if bullet := re.match(r"\s*/\\", code):
+                lines.append(f"{bullet[0]} {prints('line', number)}")
+            lines.append(line)
+        names, head = [self.rule.partition("!")[2]], head_of(self.rule)
+        lesson, student = version_of(head, names, LESSON), version_of(head, names, STUDENT)
+        enabled = "ENABLED " if is_action(self.rule) else ""
+        both = f"{prints('lesson', enabled + lesson)} /\\ {prints('student', enabled + student)}"
         return "\n".join([
-            re.sub(rf"\b{name}\b", right, definition_of(self.rule)),
-            re.sub(rf"\b{name}\b", own, self.text),
             "LOCAL VsyncPrinter == INSTANCE TLC",
-            f"{self.head} == CASE {prints} -> {values[-1]}",
+            version_of(definition_of(self.rule), names, LESSON),
+            version_of("\n".join(lines), names, STUDENT),
+            f"{head} == CASE {both} -> {student}",
         ])  # fmt: skip
 
     @property
@@ -228,8 +311,11 @@ class _Edit:
 
         return " ".join(_PLACE.sub(shortened, message).split())
 
-    def problem(self, tlc: TlcResult, wrong_kind: Callable[[], str | None]) -> str:
-        """Return why TLC has no verdict, as one sentence that begins with the line in the editor, if there is one."""
+    def problem(self, tlc: TlcResult, trace: Callable[[], tuple[int, str | None] | None]) -> str:
+        """Return why TLC has no verdict, as one sentence that begins with the line in the editor, if there is one.
+
+        ``trace`` is called if TLC names no line of the text. It returns a line, and perhaps a better cause.
+        """
         if unreadable := re.search(r"Could not parse module (\w+)", tlc.message):
             line, cause = self._syntax_error(tlc, unreadable[1])
         elif "Semantic errors:" in tlc.message:
@@ -238,8 +324,8 @@ class _Edit:
             line, cause = self._unassigned(unassigned)
         else:
             line, cause = self._evaluation_error(tlc.message)
-            if not line and (wrong := wrong_kind()):
-                line, cause = 1, wrong
+            if not line and (traced := trace()):
+                line, cause = traced[0], traced[1] or cause
         cause = cause.rstrip(".")
         return f"Line {line}: {cause}." if line else f"{cause[0].upper()}{cause[1:]}."
 
@@ -255,6 +341,9 @@ class _Edit:
             if sign in _SPELLINGS:
                 return line, f"TLC cannot read the sign {sign!r}, so type {_SPELLINGS[sign]} in its place"
             return line, f"TLC cannot read {(lexical[3] + sign).strip()!r}"
+        for number, code in enumerate(without_comments(self.text).split("\n"), start=1):
+            if "!=" in code:
+                return number, "use # for “is not equal to”, since TLA+ has no !="
         if doubled := self._second_definition():
             return doubled, "use = here, since == only defines a name"
         if conflict := re.search(
@@ -310,7 +399,7 @@ class _Edit:
         return None, f"the rest of the specification does not fit this text: {cause}"
 
     def _head_needed(self) -> str:
-        return f"the rule must begin with {self.head} ==, since the specification uses it so"
+        return f"the rule must begin with {head_of(self.rule)} ==, since the specification uses it so"
 
     def _unassigned(self, found: re.Match[str]) -> tuple[int, str]:
         """Return the line that reads a variable's new value too early, or else the last, where its UNCHANGED is due."""
@@ -328,6 +417,12 @@ class _Edit:
         cause = " ".join(_PLACE.sub("", re.split(r"The exception was a \S+\s*:", cause)[-1]).split())
         if re.search(r"Cannot cast \S+ to \S+\.IntValue", cause):  # TLC names only Java's methods and classes
             cause = "an operator for numbers, such as +, is applied to something that is not a number"
+        # TLC may put the signature of a Java method before the cause, and a second copy of the cause after it.
+        cause = cause.rpartition("but it produced the following error: ")[2].partition(" TLC was unable to finger")[0]
+        if no_set := _NO_SET.search(cause):
+            cause = f"a set is expected, but the value is {shorten(no_set[no_set.lastindex or 0], 80)}"
+        elif "set membership in a tuple" in cause:
+            cause = "a set is expected, but the value is a list"
         whose = next((f"this step's `{_KEYS[module]}`" for _, module in places if module in _KEYS), "this")
         return lines[-1] if lines else None, f"TLC cannot evaluate {whose}: {cause}"
 

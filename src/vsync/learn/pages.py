@@ -31,7 +31,7 @@ from vsync.learn.frames import frame_of
 from vsync.learn.lesson import CONTROLS, Lesson, Section, errors_at
 from vsync.learn.mistakes import RIGHT, mistake_in, planted, protocol, right
 from vsync.learn.pictures import model_of, step_with
-from vsync.learn.rules import RECORDED, Rule, recorded_in
+from vsync.learn.rules import RECORDED, Rule
 from vsync.learn.run import LessonRun, Setting
 from vsync.learn.schedules import played
 from vsync.modelcheck.tla.pruned import definitions_in
@@ -184,7 +184,7 @@ def _free_play() -> dict[str, Any]:
 
 
 def _rule(rule: Rule, lesson: Lesson) -> dict[str, Any]:
-    checks = filter(rule.is_answered_by, recorded_in(lesson.folder))
+    checks = rule.recorded_checks(lesson.folder)
     try:
         recorded = [each | {"result": with_playback(each["result"])} for each in checks]
     except (AttributeError, LookupError, SyntaxError, TypeError, ValueError):

@@ -19,14 +19,22 @@ from vsync.learn.lesson import ARROW, Section, errors_at
 from vsync.modelcheck.tla.pruned import definitions_in
 
 RECORDED: Final = "recorded.json"
-FORMAT: Final = {"format": "vsync-recorded-checks", "version": 3}
-VERSIONS_READ: Final = (1, 2, 3)
-"""Version 1 has a picture of each counterexample, where the others have its run. Only version 3 has `reach`."""
+FORMAT: Final = {"format": "vsync-recorded-checks", "version": 4}
+VERSIONS_READ: Final = (1, 2, 3, 4)
+"""Version 1 has a picture of each counterexample, where the others have its run. Version 3 adds `reach`.
+
+Since version 4, a changed rule holds only if it has been compared with the lesson's own.
+"""
 UNDECIDED: Final = (
     "But nothing is violated in a system that does nothing, either, and this step names no state that must stay "
     "reachable. Its author can add one with `> reach:`."
 )
 """What follows a search without a violation, if nothing shows that the system still does its work."""
+NOT_COMPARED: Final = (
+    "But this result was recorded without comparing the change with the lesson's rule in a larger system. The lesson's "
+    "author can record it again with `vsync learn --record`."
+)
+"""What follows the result of a suggested change that holds according to a record before version 4."""
 
 
 @attrs.frozen(kw_only=True)
@@ -70,7 +78,19 @@ class Rule:
         """The definition, and each suggested change of it."""
         return [self.text, *(text for _, _, text in self.changes)]
 
-    def is_answered_by(self, check: dict[str, Any]) -> bool:
+    def recorded_checks(self, folder: Path) -> list[dict[str, Any]]:
+        """Return the checks of this rule and of its suggested changes that are recorded in a lesson's ``folder``.
+
+        A change that holds according to an earlier release is undecided, because only the small model has checked it.
+        """
+        checks = [*filter(self._is_answered_by, recorded_in(folder))]
+        for check in checks:
+            result, is_changed = check["result"], check["text"] != self.text
+            if result["verdict"] == "holds" and is_changed and check["version"] < 4:
+                check["result"] = {"verdict": "undecided", "sentence": f"{result['sentence']} {NOT_COMPARED}"}
+        return checks
+
+    def _is_answered_by(self, check: dict[str, Any]) -> bool:
         """Whether a recorded check is about one of its texts. A violation stands whatever has to be reached."""
         is_same_task = check["reach"] == self.reach or check["result"]["verdict"] == "violated"
         return check["model"] == self.model and check["text"] in self.texts and is_same_task
@@ -95,17 +115,20 @@ def definition_of(name: str) -> str:
 
 
 def recorded_in(folder: Path) -> list[dict[str, Any]]:
-    """Return the recorded checks of a lesson. Each has a `model`, a `text`, what it had to `reach`, and a `result`."""
+    """Return the recorded checks of a lesson.
+
+    Each has a `model`, a `text`, what it had to `reach`, a `result`, and the `version` of the file's format.
+    """
     if not (path := folder / RECORDED).is_file():
         return []
     try:
         content = json.loads(path.read_bytes())
         if content["format"] == FORMAT["format"] and content["version"] in VERSIONS_READ:
-            return [_check_of(each) for each in content["checks"]]
+            return [_check_of(each) | {"version": content["version"]} for each in content["checks"]]
     except (ValueError, AttributeError, LookupError, TypeError):
         pass
     raise InputError(
-        f"{path}: these are not recorded checks of version 1, 2 or 3: write them again with `vsync learn --record`"
+        f"{path}: these are not recorded checks of version 1 to 4: write them again with `vsync learn --record`"
     )
 
 

@@ -36,8 +36,6 @@ RIGHT_TOO = {
     },
     "09-crashes": {
         "k <= known[p] -> TRUE": "HasFlushes needs p's own Flush, which it sends when it learns of view k.",
-        "k <= known[p] -> k = known[p]": LATEST_VIEW_ONLY,
-        "k <= known[p] -> k >= known[p]": LATEST_VIEW_ONLY,
     },
     "10-joining": {
         "~ complete[p] -> TRUE": "Begin sets the total to 0, so AllReceived is false of a complete process."
@@ -45,11 +43,18 @@ RIGHT_TOO = {
     "12-gbcast": {"current[p] > 0 -> current[p] # 0": "No view has a negative number."},
 }
 """The mutants that hold, each with the reason why it is right at any size."""
+RIGHT_WITH_OTHER_STEPS = {
+    "09-crashes": {
+        "k <= known[p] -> k = known[p]": LATEST_VIEW_ONLY,
+        "k <= known[p] -> k >= known[p]": LATEST_VIEW_ONLY,
+    },
+}
+"""The mutants that are right, but undecided, because they do not allow the same steps as the lesson's rule."""
 
 
 @pytest.fixture
 def verdict_of(monkeypatch):
-    """Checks a text as the page does, but in one JVM for all texts, and without the steps of a counterexample."""
+    """Checks a text as the page does, but with one JVM for the small models, and without a counterexample."""
     jvm = SharedJvm()
     monkeypatch.setattr(model_checking, "run_tlc", functools.partial(model_checking.run_tlc, jvm=jvm))
     monkeypatch.setattr(model_checking, "load_models", functools.cache(model_checking.load_models))
@@ -72,5 +77,7 @@ def test_each_small_mutation_of_a_rule_is_red_or_right_too(name, verdict_of):
     verdicts = {mutant: verdict_of(rule, text) for mutant, text in mutants_of(rule.name).items()}
     assert len(verdicts) > 5
     not_red = {mutant: verdict for mutant, verdict in verdicts.items() if verdict not in RED}
-    assert not_red == dict.fromkeys(RIGHT_TOO.get(name, ()), "holds")
+    green = dict.fromkeys(RIGHT_TOO.get(name, ()), "holds")
+    undecided = dict.fromkeys(RIGHT_WITH_OTHER_STEPS.get(name, ()), "undecided")
+    assert not_red == green | undecided
     assert verdict_of(rule, rule.text) == "holds"

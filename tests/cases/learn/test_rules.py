@@ -186,6 +186,7 @@ HEAD_NEEDED = "Line 1: the rule must begin with Deliverable(m, rank, delivered) 
     slow("] = delivered", "] == delivered", "Line 3: use = here"),
     slow("+ 1", '+ "1', 'Line 3: the string that begins with " is not closed'),
     slow("delivered[r] + 1", "delivered + 1", "Line 3: TLC cannot evaluate this: an operator for numbers"),
+    ("r = rank", "r != rank", "Line 3: use # for “is not equal to”"),
     slow("THEN", "", "Line 3: “m” is not expected here"),
     slow("+ 1", r"+ 1 /\ TRUE \/ TRUE", r"Line 3: parentheses must say which of /\ and \/ comes first"),
 ])  # fmt: skip
@@ -241,6 +242,23 @@ def test_a_value_of_the_wrong_kind_is_told_in_the_students_words(name, body, sen
     rule, _ = rule_and_results(name)
     found = model_checked(rule.name, rule.model, f"{rule.text.partition('==')[0]}== {body}", None, reach=rule.reach)
     assert found == {"verdict": "not judged", "sentence": sentence}
+
+
+@pytest.mark.java
+@pytest.mark.parametrize(("name", "old", "new", "start"), [
+    ("06-suspicion", "replies[s]", "replies", "Line 5: TLC cannot evaluate this: a set is expected, but the value"),
+    slow("01-groups", "received[p]", "received", "Line 1: TLC cannot evaluate this: a set is expected"),
+    slow("07-views", "gone)", "FALSE)", "Line 1: TLC cannot evaluate this: a set is expected, but the value is FALSE."),
+    slow("07-views", "gone)", "new)", "Line 1: TLC cannot evaluate this: a set is expected, but the value is <<"),
+    slow("01-groups", "m \\in received[p] : m.view < k", "m.view < k : m \\in received[p]",
+         "Line 1: this rule must give a set in which each element is a record, but it gives {TRUE}."),
+])  # fmt: skip
+def test_an_error_within_another_definition_names_the_students_line_and_what_is_expected(name, old, new, start):
+    rule, _ = rule_and_results(name)
+    head, _, body = rule.text.partition("==")
+    found = model_checked(rule.name, rule.model, f"{head}=={body.replace(old, new)}", None, reach=rule.reach)
+    assert found["verdict"] == "not judged"
+    assert found["sentence"].startswith(start)
 
 
 @pytest.mark.long

@@ -26,7 +26,7 @@ from vsync.learn.exercises import EXERCISES
 from vsync.learn.export import exported, is_export
 from vsync.learn.lesson import LESSONS, Lesson, lessons_in
 from vsync.learn.pages import answers_of, slides_of, steps_of
-from vsync.learn.rules import RECORDED
+from vsync.learn.rules import NOT_COMPARED, RECORDED, Rule
 from vsync.learn.server import Server, grade_in_subprocess
 from vsync.learn.student_work import StudentWork
 from vsync.outputs import IsOurs, is_picture, nothing, write_unnamed
@@ -151,6 +151,10 @@ def _check(lessons: Sequence[Lesson], terminal: Terminal) -> Outcome:
         for step in lesson.steps:
             if "model" in step.keys and "reach" not in step.keys:
                 note = f"{step.place}: add `> reach:` to this step, or a rule that violates nothing stays undecided"
+                terminal.show(Text(note, style="yellow"))
+            checks = Rule.of(step).recorded_checks(lesson.folder) if "model" in step.keys else []
+            if any(NOT_COMPARED in each["result"]["sentence"] for each in checks):
+                note = f"{step.place}: run `--record` again, or a suggested change that is right stays undecided"
                 terminal.show(Text(note, style="yellow"))
         for section, answer in answers_of(lesson):
             choices = ", ".join(answer) or "none of them"

@@ -1,8 +1,7 @@
 // A step on the specification (rules.py): a definition line by line, an editor for it, and what TLC says.
 "use strict";
 
-const STILL_HOLDS = "<p>That does not show that your rule is right. What you have changed may matter for another guarantee, "
-  + "for progress, or in runs that this model does not have.</p>";
+const STILL_HOLDS = "<p>That is no proof that your rule is right. What you have changed may matter in runs that TLC has not tried.</p>";
 // Other spaces matter in TLA+: the column of a conjunct decides to which list it belongs.
 const withoutTrailingSpaces = text => text.replace(/\s+$/gm, "");
 
@@ -22,7 +21,7 @@ function experiment(rule, place) {
   };
   const check = async text => shown(await checkedLive(rule, text));
   const bench = new Workbench(`rule ${place} ${rule.name}`, rule.text,
-    { check, lookUp, label: "Your version of the rule", waiting: "TLC tries all runs. That can take a minute…" });
+    { check, lookUp, label: "Your version of the rule", waiting: "TLC tries all runs of a small system, and then random runs of a larger one. That can take a minute…" });
   bench.offered.push(...rule.changes.map(([, , text]) => text));
   const suggestion = ([old, replacement, text]) => row(button("Try", () => { bench.replace(text); bench.submit(); }, { ariaLabel: `Try ${replacement} in place of ${old}` }),
     element("div.change", {}, "Replace", element("code", {}, old), "by", element("code", {}, replacement)));
@@ -51,10 +50,11 @@ function verdictOfTlc(found, isRecorded, why) {
   const step = ([action, ...changes]) => [element("code", {}, action), ` ${changes.join("; ")}`];
   const steps = found.steps && folded("The steps, and what each changes", list("ol", found.steps.map(step)));
   const actions = found.steps && list("ol", found.steps.map(([action]) => element("code", {}, action)));
+  const values = found.values?.length && folded("The values where the rules differ", list("ul", found.values.map(value => element("code", {}, value))));
   const names = found.playback && paragraph(legendOf(found.steps));
   return {
     verdict: box(mood, title, found.sentence, isRecorded && " This result was computed in advance.", why && prose(why)),
     run: found.playback ? element("div.pair", {}, viewerOf(found)) : actions,
-    details: [names, found.violations?.map(explanation), steps],
+    details: [names, found.violations?.map(explanation), steps, values],
   };
 }
