@@ -33,7 +33,7 @@ class ActionTaken:
 
     ``who`` is the process or site; ``arguments`` are those of the TLA+ action after the first; ``variables`` are the
     values after the action, as JSON, under their TLA+ names; ``group`` is the group that the machine belongs to, if it
-    belongs to one. ``recipients`` has an entry for each packet that the action sends, in the modules ``SENDING``.
+    belongs to one. ``recipients`` has an entry for each packet that the action sends, if ``SENDING`` has its module.
     """
 
     name: str
@@ -84,7 +84,7 @@ def taken(self, {parameters}):
 
 
 def _recorded(name: str, method: Method[M, P, E]) -> Method[M, P, E]:
-    """The method, with a record in front of its effects.
+    """Wrap an action's method, so that it returns an ``ActionTaken`` before its effects if the machine is recording.
 
     The wrapper is compiled with the method's own parameters: passing on ``*args`` would cost more than most actions.
     """

@@ -53,9 +53,10 @@ class InstallView(Effect, frozen=True, kw_only=True):
 
 
 class CompleteFlush(Effect, frozen=True, kw_only=True):
-    """Return from a call of ``flush``: all multicasts before it are delivered.
+    """Let a call of ``flush`` return, because all earlier multicasts of the caller have been delivered.
 
-    ``multicasts`` says how many the process had made by then, if it is a process of a site.
+    ``ticket`` is the number that identifies the call. If the caller is a process of a site, ``multicasts`` says how
+    many multicasts it had made before the call.
     """
 
     ticket: int
@@ -71,7 +72,7 @@ class SetTimer(Effect, frozen=True, kw_only=True):
 
 
 class BeginEpoch(Effect, frozen=True, kw_only=True):
-    """All multicasts of the epoch before this one have been delivered."""
+    """A new epoch begins: all multicasts of the previous epoch have been delivered."""
 
     epoch: int
 
@@ -235,7 +236,7 @@ ProcessEvent = ProcessJoined | ProcessLeft | ProcessFailed
 
 
 class Notify(Effect, frozen=True, kw_only=True):
-    """Call the callback of the monitor that has this ticket with this event."""
+    """Report an event to a monitor of sites or of a group. ``ticket`` is the number that identifies the monitor."""
 
     ticket: int
     event: SiteEvent | ProcessEvent
@@ -271,7 +272,10 @@ class MulticastToSites(Effect, frozen=True, kw_only=True):
 
 
 class CallFlush(Effect, frozen=True, kw_only=True):
-    """Tell the process when everything that it has multicast has been delivered."""
+    """Begin a ``flush`` for a process: notify it when everything that it has multicast has been delivered.
+
+    ``ticket`` is the number that identifies the call.
+    """
 
     process: Address
     ticket: int
@@ -320,7 +324,7 @@ GroupsEffect = (
 
 
 class RecordSiteView(Effect, frozen=True, kw_only=True):
-    """This site is in the next view of the sites, and everything multicast before it has been delivered here."""
+    """This site has installed the next view of the sites, and has delivered everything that was multicast before it."""
 
     view: View
 

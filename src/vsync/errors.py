@@ -49,7 +49,11 @@ class EngineStopped(EngineError):
 
 
 ON_CALL_ERROR = ContextVar[Callable[[VsyncError], object]]("on call error", default=lambda error: None)
-"""In a simulation, gets each new ``Refused`` and ``Excluded``. After a crash, one may replace a failed assertion."""
+"""A hook that is called with each new ``Refused`` and ``Excluded``. Only simulations set it.
+
+After a simulated crash, such an error may replace the exception of a failed assertion, which the simulation must still
+report.
+"""
 
 
 class Refused(VsyncError):

@@ -1,12 +1,12 @@
 """Decides which files a command may replace. `whole_files` then does the writing.
 
-A file that the user has *named*, as with `-o page.html`, is replaced, unless it is an input of the command or the
-record of a run. A shell easily names one by mistake: in `vsync check --junit logs/*.jsonl`, the report gets the name of
-the first log, and the command never sees that log as an input.
+A *named* file is one that the user has chosen, as with `-o page.html`. It is replaced, unless it is an input of the
+command or the record of a run. It is easy to name a record by mistake. In `vsync check --junit logs/*.jsonl`, the shell
+passes the first log as the name of the report, and the command never sees that log as an input.
 
 Any other file is *unnamed*: vsync has chosen its name, as `show` does for its page, or the user has named only its
-folder. It is replaced only if its content shows that vsync wrote it for the same purpose. So a second `vsync show
-logs/index.jsonl` replaces the `index.html` of the first, but never the user's own.
+folder. An unnamed file is replaced only if its content shows that vsync wrote it for the same purpose. So a second
+`vsync show logs/index.jsonl` replaces the `index.html` of the first, but never the user's own.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from vsync.traces.files import has_node_steps, is_misnamed_trace, is_trace
 from vsync.traces.headers import JOINED
 
 IsOurs = Callable[[Path], bool]
-"""Says whether vsync has written an existing file, for the purpose for which it would now replace it."""
+"""A test of whether vsync wrote an existing file for the same purpose as the new one, and so may replace it."""
 
 _HEAD_BYTES: Final = 4 << 20
 """How much of a file is read to recognize it. The header of a trace may have a whole scenario."""
@@ -44,7 +44,10 @@ def beginning_with(pattern: bytes) -> IsOurs:
 
 
 def trace_of(source: str) -> IsOurs:
-    """Return a test for traces whose `source` begins with this text. One that was minimised since is the user's."""
+    """Return a test that recognizes a trace whose header field `source` begins with the given text.
+
+    A trace that has since been minimised does not pass the test, because it counts as the user's work.
+    """
     return beginning_with(rb'(?=.*"format":"vsync-trace")(?!.*"minimised":).*"source":"' + re.escape(source.encode()))
 
 
@@ -58,12 +61,18 @@ _is_journal_or_recording: Final = beginning_with(rb'vsync journal |\{"format":"v
 
 
 def nothing(path: Path) -> bool:
-    """The test for files that users edit, such as a starter. None of them is replaced."""
+    """Return False.
+
+    This is the `IsOurs` test for files that users edit, such as a starter, which must never be replaced.
+    """
     return False
 
 
 def check_unnamed(paths: Iterable[Path], is_ours: IsOurs, remedy: str) -> None:
-    """Raise InputError if one of these files, which the user has not named, has content that is not ours."""
+    """Raise InputError if writing to `paths` would overwrite a file that vsync has not written, according to `is_ours`.
+
+    Use this for files whose names the user has not chosen. `remedy` is the advice at the end of the error message.
+    """
     others = [path for path in paths if _has_content(path) and not is_ours(path)]
     if others:
         more = f", and so would {len(others) - 1} more" if others[1:] else ""
@@ -71,9 +80,11 @@ def check_unnamed(paths: Iterable[Path], is_ours: IsOurs, remedy: str) -> None:
 
 
 def write_unnamed(files: Mapping[Path, bytes], is_ours: IsOurs, remedy: str, stale: Iterable[Path] = ()) -> list[Path]:
-    """Write all of these files, which the user has not named, or none. Return those whose content is new.
+    """Write files whose names the user has not chosen, either all or none, and return the paths whose content has
+    changed.
 
-    Those of the `stale` files that are ours are deleted. Raises InputError as `check_unnamed` and `write_files` do.
+    An existing file is replaced only if `is_ours` recognizes it. The files in `stale` are deleted if `is_ours`
+    recognizes them. Raises InputError as `check_unnamed` and `write_files` do.
     """
     changed = {path: content for path, content in files.items() if not _is_equal(path, content)}
     check_unnamed(changed, is_ours, remedy)
@@ -82,13 +93,13 @@ def write_unnamed(files: Mapping[Path, bytes], is_ours: IsOurs, remedy: str, sta
 
 
 def check_report(path: Path, traces: Iterable[Path] = ()) -> None:
-    """Raise InputError if the file that a user has named for a report is a record, or one of the command's `traces`."""
+    """Raise InputError if a report at `path` would overwrite the record of a run, or one of the command's `traces`."""
     if _is_record(path) or os.path.realpath(path) in map(os.path.realpath, traces):
         raise InputError(f"{path}: the report would overwrite a trace or a log. Choose another file.")
 
 
 def check_derived_trace(path: Path, inputs: Iterable[Path]) -> None:
-    """Raise InputError if the file that a user has named for a trace is one of its `inputs`, or is no trace."""
+    """Raise InputError if a new trace at `path` would overwrite one of its `inputs`, or a file that is not a trace."""
     if any(_is_same_file(path, each) for each in inputs):
         raise InputError(f"{path}: the trace would overwrite a file from which it is made. Choose another file.")
     if _has_content(path) and is_replaceable(path) and not is_any_trace(path):
@@ -96,7 +107,10 @@ def check_derived_trace(path: Path, inputs: Iterable[Path]) -> None:
 
 
 def check_merged_trace(path: Path, logs: Iterable[Path]) -> None:
-    """Raise InputError if the file that a user has named for a merged trace is a log, even one that is not merged."""
+    """Raise InputError if a merged trace at `path` would overwrite one of `logs`, or any other record of a run.
+
+    An earlier merged trace may be overwritten, unless it is among `logs`.
+    """
     if any(_is_same_file(path, log) for log in logs) or (_is_record(path) and not _is_merged(path)):
         raise InputError(f"{path}: the merged trace would overwrite a log. Choose another file.")
 

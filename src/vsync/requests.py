@@ -1,9 +1,9 @@
 """The requests of processes to their site.
 
-A site carries out the requests of each process in order: each when the one before has been done or refused, and the
-protocols below may begin a multicast.
+A site carries out the requests of each process in order. It begins a request when the previous one has been done or
+refused, and the protocols below are ready for a multicast.
 
-Credentials are shown to nobody. Sites keep and send a digest of them in their place.
+Credentials are never revealed. Sites store and send only a digest of them.
 
 Spec: Groups, the actions of processes.
 Paper: Birman and Joseph 1987, sections 3.1 to 3.4.
@@ -85,10 +85,10 @@ R = TypeVar("R", bound=Request | msgspec.Struct)
 
 
 def sealed(credentials: str, group: Address) -> str:
-    """What stands for the credentials of a group in all that sites keep, send and record; empty if there are none.
+    """Return the digest that sites store, send and record in place of a group's credentials, or "" if there are none.
 
-    It is a digest with the group's address as salt. So equal ones can be recognised, but only within one group, and a
-    process that reads it cannot use it in place of the credentials.
+    The group's address is the salt. So equal credentials can be recognised, but only within one group. A process that
+    reads the digest cannot use it in place of the credentials.
     """
     if not credentials:
         return ""
@@ -96,9 +96,11 @@ def sealed(credentials: str, group: Address) -> str:
 
 
 def checked(request: R) -> R:
-    """Returns a request, or a part of one, if each field has its type, so that all other sites can read it.
+    """Check that each field of a request has its declared type, so that other sites can decode it, and return the
+    request.
 
-    Raises ``LocalProtocolError`` otherwise. Ask before anything else happens, so that a refused call changes nothing.
+    Raises ``LocalProtocolError`` for a wrong type. Call this before anything else, so that a refused call changes
+    nothing. A part of a request, such as a change of a group, can be checked too.
     """
     kind: type = type(request)
     expected = _fields_of(kind)
@@ -116,9 +118,10 @@ def checked(request: R) -> R:
 
 
 def is_plain(request: Multicasting, bytes_max: int) -> bool:
-    """Whether a multicast certainly fits, so that ``checked`` need not look at it: most are plain.
+    """Return whether a multicast is so simple that it is certainly valid, and the slower ``checked`` can be skipped.
 
-    It has a plain table, of at most ``bytes_max`` bytes when encoded, and goes to one group or process.
+    Most multicasts are. They go to one group or process, and their payload encodes to at most ``bytes_max`` bytes and
+    has no system fields, addresses or nested tables.
     """
     payload, to = request.payload, request.to
     return (
@@ -138,12 +141,17 @@ def is_plain(request: Multicasting, bytes_max: int) -> bool:
 
 @cache
 def _fields_of(request: type) -> type[msgspec.Struct]:
-    """A class with the fields of this one: msgspec checks what is made into another class."""
+    """Return a msgspec class with the same fields as the class ``request``.
+
+    msgspec validates a value only when it converts the value to another class.
+    """
     return msgspec.defstruct(request.__name__, list(get_type_hints(request, include_extras=True).items()))
 
 
 def _itself(kind: type, value: object) -> object:
-    """A value of a type that msgspec does not know, if it has that type and can be encoded."""
+    """msgspec's hook for types that it does not know: return ``value`` if it has the type ``kind`` and can be
+    encoded.
+    """
     if type(value) is kind and getattr(value, "names_something", True):
         return value
     raise TypeError(f"Expected `{kind.__name__}`, got `{type(value).__name__}`")

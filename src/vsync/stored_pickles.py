@@ -65,7 +65,9 @@ MOVED: Final = {
 
 
 class Call:
-    """What a pickle of a multicast of the former ``vsync.testing.callbacks`` loads as: its payload and its kind."""
+    """Stands in for the class of multicasts in the removed package ``vsync.testing.callbacks``, so that old pickles
+    load.
+    """
 
     def __init__(self, payload: object, kind: str) -> None:
         self.payload = payload
@@ -128,7 +130,10 @@ class _Finder:
 
 
 class _MovedLoader(Loader):
-    """Makes a module that has only the classes and functions of its successor. A ``Model`` has a function."""
+    """Recreates a module that has moved, with only the classes and functions of the module that replaces it.
+
+    Functions are included because the pickle of a ``Model`` refers to one.
+    """
 
     def create_module(self, spec: ModuleSpec) -> None:
         """Let Python make an empty module."""
@@ -156,10 +161,10 @@ class _ChangedLoader(Loader):
 
 
 def install() -> None:
-    """Install the hook, in the place of that of an earlier import.
+    """Install the import hook for old pickles, replacing any that an earlier import of this module has installed.
 
-    Tools such as coverage.py import a package and then restore ``sys.modules``, so this module can run twice. Its two
-    finders would ask each other forever.
+    Tools such as coverage.py import a package and then restore ``sys.modules``, so this module can run twice. Two hooks
+    would ask each other for a module forever.
     """
     others = [finder for finder in sys.meta_path if type(finder).__module__ != __name__]
     sys.meta_path[:] = [_Finder(), *others]

@@ -5,8 +5,8 @@ first use in each process, so it may be created at import time, before a server 
 ``Map``, ``Counter``, ``Queue``, ``Election``, ``Semaphores`` and ``Service`` are like their namesakes in
 ``vsync.tools``, and ``Node.run`` reaches the rest of the asyncio API. ``docs/guides/blocking.md`` has examples.
 
-A thread cannot be cancelled as a task can. So a block that holds something, such as ``Election.lead`` or
-``Queue.take``, also gets an event ``lost``, and should end soon when that is set.
+A thread cannot be cancelled as a task can. So a ``with`` block that holds something, such as ``Election.lead`` or
+``Queue.take``, also gets a ``threading.Event`` called ``lost``. The block should end soon after that event is set.
 
 The package has no protocol of its own. Each method hands a coroutine of the asyncio API to the node's thread, and waits
 for its result or for the timeout. The modules are internal; begin with ``node``.
@@ -21,8 +21,9 @@ for its result or for the timeout. The modules are internal; begin with ``node``
 
 A fork copies the node but not its thread. Suppose that a server reads a map while it loads the application, and then
 forks its workers. A worker would hand its first call to a thread that does not exist, and get no answer. So a forked
-child forgets its parent's thread, and its first call starts a new one, with a connection of its own. For the
-same reason, nothing could tell a child that a lock is lost. So in a child, all that the parent holds counts as lost.
+child forgets its parent's thread, and its first call starts a new one, with a connection of its own. Without the
+parent's thread, nothing could notify the child that a lock is lost. So in a child, all that the parent holds counts as
+lost.
 """
 
 from vsync.blocking.calls import Client, Item

@@ -19,7 +19,10 @@ if TYPE_CHECKING:
 
 Guard = Callable[[], AbstractAsyncContextManager[None]]
 Handle = Callable[[asynchronous.Node], Awaitable[tuple[T, Guard]]]
-"""Gives the async tool for one call, and the block in which to use it."""
+"""A function that takes the asyncio node, and returns the asyncio tool for one call, together with a ``Guard``.
+
+The call must run inside the guard's context manager, which reports the end of a member as ``Excluded``.
+"""
 
 
 class Client:
@@ -60,7 +63,10 @@ class Client:
         self._run(lambda client: client.send(entry, body, by=by))
 
     def _client_at(self, node: asynchronous.Node) -> tools.Client:
-        """The calls of one node share an async client, which remembers whether it has reached the service."""
+        """Return the asyncio client for ``node``, and create it on first use.
+
+        All calls through one node share that client, because it remembers whether it has reached the service.
+        """
         client = self._latest
         if client is None or client.node is not node:
             client = self._latest = tools.Client(node, self._name, wait=self._wait)
@@ -70,7 +76,10 @@ class Client:
         return self._node.run(lambda node: work(self._client_at(node)))
 
     def _handle(self, make: Callable[[tools.Client], T]) -> Handle[T]:
-        """Each call makes a tool of its own, since the node may have been closed."""
+        """Return a function that provides the asyncio tool for a call, such as a ``Map``, by calling ``make``.
+
+        Each call gets a new tool, because the node may have been closed and reopened since the last call.
+        """
 
         async def at(node: asynchronous.Node) -> tuple[T, Guard]:
             return make(self._client_at(node)), nullcontext
@@ -105,7 +114,7 @@ class Item:
 
 
 def checked(given: T, kind: type[T]) -> T:
-    """Return the first argument of a handle, or raise ``Refused``."""
+    """Return ``given`` if it is an instance of ``kind``, a class of ``vsync.blocking``. Otherwise raise ``Refused``."""
     if not isinstance(given, kind):
         found = f"{type(given).__module__}.{type(given).__name__}"
         raise Refused(f"this handle cannot use a {found}: pass a vsync.blocking.{kind.__name__}")

@@ -20,8 +20,8 @@ class Semaphores(_Hosted[tools.Semaphores]):
 
     Each call may also raise the errors of ``Node.run``.
 
-    A semaphore is held by a thread, so deadlocks among threads are detected as those among tasks are. At a member,
-    that needs all of a thread's locks to be in sessions, or none.
+    A semaphore is held by a thread, so deadlocks among threads are detected, like those among tasks. At a member, the
+    detection works only if all of a thread's locks are held in sessions, or none of them is.
 
     Args:
         client: A blocking ``Service`` that has not joined yet, to keep a replica; or a blocking ``Client``.
@@ -31,7 +31,10 @@ class Semaphores(_Hosted[tools.Semaphores]):
         latest: list[tools.Semaphores] = []
 
         def make(client: tools.Client) -> tools.Semaphores:
-            """The calls of one process share a tool, which keeps them in order."""
+            """Return the asyncio ``Semaphores``.
+
+            All calls of one process share that object, which keeps them in order.
+            """
             if isinstance(client, tools.Service):
                 return tools.Semaphores(client)
             if not latest or latest[0].service.node is not client.node:
@@ -59,14 +62,15 @@ class Semaphores(_Hosted[tools.Semaphores]):
             permits: How many may hold it at once. All its users must pass the same number.
             free_on_failure: Release it if this process fails. If False, those who wait get ``Abandoned`` instead.
             timeout: How many seconds to wait before ``TimeoutError`` is raised; by default there is no limit.
-            session: The session that holds it, through what that survives. By default it ends with the node's lease.
+            session: The session that holds the semaphore, which then survives whatever the session survives. By default
+                the semaphore is lost when the node's lease ends.
 
         Returns:
             A context manager that yields the fencing token and that event.
 
         Raises:
             Deadlock: Waiting would deadlock, for instance because this thread holds the semaphore already.
-            Abandoned: A failed holder left it taken.
+            Abandoned: A holder with ``free_on_failure=False`` has failed, so the semaphore was not released.
         """
         thread = this_thread()
 
@@ -85,7 +89,10 @@ class Semaphores(_Hosted[tools.Semaphores]):
         return self._run(lambda semaphores: semaphores.revoke(name, token))
 
     def free(self, name: str) -> None:
-        """Release the permits that failed holders have left taken. Later calls of this handle come after that."""
+        """Release the permits of failed holders that had ``free_on_failure=False``.
+
+        Later calls through this object take effect after the release.
+        """
 
         async def free(semaphores: tools.Semaphores) -> None:
             semaphores.free(name)

@@ -1,4 +1,7 @@
-"""The blocking node: calls with a timeout, and blocks and iterators that stay open in the node's thread."""
+"""The blocking ``Node``, which runs calls of the asyncio API in the node's thread and waits for them with a timeout.
+
+It can also keep an ``async with`` block or an async iterator open in that thread, on behalf of another thread.
+"""
 
 from __future__ import annotations
 
@@ -54,7 +57,8 @@ class Node:
         self._settings = settings_of(settings)
         self._timeout = _finite(timeout)
         self._threads: dict[object, NodeThread] = {}  # by process; a forked child has its parent's entry, too
-        self._leaders: set[tuple[str, object, object]] = set()  # each with its election and process
+        # The current leaders, as triples of the election's name, the operating-system process and the thread.
+        self._leaders: set[tuple[str, object, object]] = set()
         weakref.finalize(self, _stop, self._threads).atexit = False
 
     def __enter__(self) -> Self:
@@ -105,7 +109,8 @@ class Node:
     def _submit(self, work: Work[T]) -> Call[T]:
         process = this_process()
         if (thread := self._threads.get(process)) is None:
-            self._settings = anchored(self._settings)  # for the next thread too, after ``close`` or a fork
+            # Make the paths absolute, also for the node thread that follows a ``close`` or a fork.
+            self._settings = anchored(self._settings)
             new = NodeThread(self._settings)
             if (thread := self._threads.setdefault(process, new)) is new:  # else another thread was faster
                 new.ended.wakers[partial(_forget, self._threads, new)] = None
@@ -129,10 +134,14 @@ class Node:
         timeout: float | None,
         *stops: Outcome[Any],
     ) -> Iterator[tuple[T, Flag]]:
-        """Keep an ``async with`` block open during this one. The event is set if that is interrupted, or forked.
+        """Enter an ``async with`` block in the node's thread, and keep it open during the caller's ``with`` block.
 
-        The node's thread decides whether the timeout comes before the grant, so no grant is lost to it. If one of the
-        ``stops`` is done before, its error is raised.
+        ``block`` creates the async context manager. This yields its value, such as a fencing token, and the event
+        ``lost``. The event is set if the async block is interrupted, and in a forked child.
+
+        ``timeout`` limits the wait to enter. The node's thread decides whether the timeout or the grant came first, so
+        a timeout never discards a lock that was granted. If one of ``stops`` fails during the wait, its error is
+        raised.
         """
         is_in_time, entered, finished = Outcome[bool](), Outcome[T](), Outcome[None]()
         lost, timeout = Flag(), _finite(timeout)
@@ -145,7 +154,7 @@ class Node:
             if is_in_time.result():
                 async with asyncio.timeout_at(deadline) as limit, block(node) as value:
                     limit.reschedule(None)
-                    sessions = ENCLOSING.get()  # the block of ``lead`` may be that of a session of its own
+                    sessions = ENCLOSING.get()  # ``lead`` may have opened a session of its own
                     entered.set(value)
                     try:
                         await awaited(finished)
@@ -188,7 +197,10 @@ class Node:
             holding.cancel()
 
     def _following(self, begin: Begin[T], timeout: float | None) -> Iterator[T]:
-        """Iterate over the results of the function that ``begin`` returns."""
+        """Return a blocking iterator over an asynchronous source, such as a watch.
+
+        ``begin`` opens the source on the first read, and returns an async function that reads the next item.
+        """
         return _Following(self, begin, timeout)
 
 
@@ -247,6 +259,9 @@ def _stop(threads: dict[object, NodeThread]) -> NodeThread | None:
 
 
 def _forget(threads: dict[object, NodeThread], ended: NodeThread) -> None:
-    """After a thread has ended by itself, as when it could not start, let the next call try again."""
+    """Remove a node thread that has ended from ``threads``, so that the next call starts a new one.
+
+    A thread may end by itself, for example if it could not start.
+    """
     if threads.get(this_process()) is ended:
         threads.pop(this_process(), None)

@@ -38,11 +38,15 @@ class Call(Outcome[T]):
 
 
 class NodeThread:
-    """Any thread may call its public methods. The node is opened by the first call that succeeds in that."""
+    """The thread in which a blocking node runs its event loop. Any thread may call the public methods.
+
+    The first call opens the asyncio node. If opening fails, the next call tries again.
+    """
 
     def __init__(self, settings: Settings) -> None:
-        self.ended = Outcome[None]()  # it fails with the error for the calls that are left
-        self.loss: Excluded | None = None  # why its last multicasts may be lost, once it is being closed
+        self.ended = Outcome[None]()  # Fails when the thread has ended, with the error that all unfinished calls get.
+        # Set while the node closes, if its last multicasts may be lost. ``Node.close`` raises this error.
+        self.loss: Excluded | None = None
         self._settings = settings
         self._join: Callable[[float | None], object] = lambda timeout: None
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -50,7 +54,8 @@ class NodeThread:
         self._calls: dict[Call[Any], None] = {}
         self._opening: asyncio.Task[Node] | None = None
         self._is_stopping = asyncio.Event()
-        leak_on_fork(self)  # in a child, its tasks would clean up for the parent
+        # If a forked child collected this object, the tasks' clean-up would act on the parent's resources.
+        leak_on_fork(self)
 
     @property
     def is_current(self) -> bool:
@@ -76,7 +81,10 @@ class NodeThread:
         return call
 
     def soon(self, function: Callable[[], object]) -> None:
-        """Call a function in the event loop, after those that were passed before; or never, if the thread has ended."""
+        """Schedule a function in the event loop, after all that were scheduled before.
+
+        It never runs if the thread has ended.
+        """
         self._inbox.append(function)
         if loop := self._loop:
             with contextlib.suppress(RuntimeError):
@@ -162,7 +170,7 @@ class NodeThread:
         await asyncio.sleep(0)  # calls that were submitted before have begun by now
         await asyncio.gather(*self._end_calls(CLOSED), return_exceptions=True)
         if node := self._opened():
-            if node._unreported_loss():  # for a ``close`` whose timeout comes first
+            if node._unreported_loss():  # record the loss now, in case ``close`` times out below
                 self.loss = Excluded("the last multicasts may be lost, because they have not arrived in time")
             try:
                 await node.__aexit__(None)
@@ -172,7 +180,7 @@ class NodeThread:
 
 
 async def awaited(outcome: Outcome[T]) -> T:
-    """Wait in an event loop for what another thread sets."""
+    """Wait, without blocking the event loop, until another thread has set ``outcome``, and return its result."""
     loop, is_done = asyncio.get_running_loop(), asyncio.Event()
 
     def wake() -> None:

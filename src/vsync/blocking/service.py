@@ -1,4 +1,7 @@
-"""A member of a service in a blocking program. It is a process of its own, in the thread of the blocking node."""
+"""``Service``: a member of a service in a blocking program.
+
+The member is a vsync process of its own, which runs in the thread of the blocking node.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +41,7 @@ class _StoppedEarly(Excluded):
 class Service(Client):
     """A member of a service, like ``vsync.tools.Service``. It keeps a replica of each blocking tool on it.
 
-    Make those first. ``with service`` then joins, and serves in the background until the block ends. After an exclusion
+    Create the tools first. ``with service`` then joins, and serves in the background until the block ends. If excluded,
     it joins again by itself, and the calls of its tools wait meanwhile. In a forked child, it is only a client.
 
     A forked child needs a daemon. Blocking and asyncio members may share one service.
@@ -141,7 +144,11 @@ class Service(Client):
         self._stopped.fail(_StoppedEarly(f"stop() was called before the join of {self._name!r}"))
 
     def _run(self, work: Callable[[tools.Client], Awaitable[T]]) -> T:
-        """Inside the block, the member's process makes the call, so that the service knows it for a member's."""
+        """Run ``work`` with an asyncio client of the service, and wait for the result.
+
+        Inside ``with service``, the member's own process makes the call, so that the service recognizes it as a
+        member's call.
+        """
         member = self._member
         if not member or member.is_inherited:
             return super()._run(work)
@@ -172,39 +179,43 @@ class Service(Client):
 
 
 class _Member:
-    """One ``with`` block of a service, which joins as often as it is excluded."""
+    """The member that runs during one ``with`` block of a blocking ``Service``. It joins again after each exclusion."""
 
-    service: tools.Service  # that of its latest join
+    service: tools.Service  # the asyncio service of the latest join
 
     def __init__(self, name: str, create: Create, setups: Sequence[Setup], stopped: Outcome[None]) -> None:
-        self.drained = Outcome[None]()  # set when it has been stopped, and has finished its work
-        self.block_ended = Outcome[None]()  # set after that
-        self.finished = Outcome[None]()  # set when it has then finished the work that it began meanwhile
-        self.threads = [threading.current_thread()]  # the one that has entered its block, and those that ``serve``
-        self._task: asyncio.Task[None] | None = None  # runs its process
+        self.drained = Outcome[None]()  # set when the member has been stopped, and has finished its work
+        self.block_ended = Outcome[None]()  # set when the ``with`` block ends after ``drained``
+        self.finished = Outcome[None]()  # set when the member has also finished the work begun since ``drained``
+        self.threads = [threading.current_thread()]  # the thread that entered the block, and those in ``serve``
+        self._task: asyncio.Task[None] | None = None  # runs the member's vsync process
         self._is_leaving = False
         self._has_left = asyncio.Event()
         self._calls: set[asyncio.Future[None]] = set()
         self._stopped = stopped
-        self._life: Life | None = None  # that of its latest membership
+        self._life: Life | None = None  # drains the tasks of the latest membership
         self._name, self._create, self._setups = name, create, setups
         self._process = this_process()
         self._tools: list[Any] = []
         self._ended = ""
-        self._is_decided = asyncio.Event()  # set while it is a member, and once it has ended
+        # Set while the process is a member, and once the member has ended. Clear during a join.
+        self._is_decided = asyncio.Event()
 
     @property
     def is_inherited(self) -> bool:
-        """Whether it runs in a process from which this one was forked."""
+        """Whether this is a forked child's copy of a member that runs in the parent."""
         return self._process != this_process()
 
     @property
     def is_joining(self) -> bool:
-        """Whether ``joined`` has to wait."""
+        """Whether the member is still joining, or joining again, so that ``joined`` would wait."""
         return not self._is_decided.is_set()
 
     async def joined(self) -> list[Any]:
-        """Wait until it is a member, and return the result of each setup."""
+        """Wait until the member has joined, and return the result of each function passed to ``Service.add``.
+
+        Raises ``Excluded`` if the member has ended.
+        """
         await self._is_decided.wait()
         if self._ended:
             raise Excluded(f"this member of {self._name!r} has ended: {self._ended}")
@@ -225,7 +236,11 @@ class _Member:
 
     @contextlib.asynccontextmanager
     async def calling(self) -> AsyncIterator[None]:
-        """Mark a call by the member's process, which stays for it after the member has left."""
+        """Register a call that the member's process makes during this block.
+
+        If the member leaves meanwhile, its process keeps running until the call has ended, because other members may
+        still answer.
+        """
         ended: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._calls.add(ended)
         try:

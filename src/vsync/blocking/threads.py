@@ -1,9 +1,12 @@
 """How the application's threads and the node's thread wait for each other, also across a fork and under gevent.
 
-The primitives of ``threading`` do not do for that. They have locks, which a signal handler or a forked child may find
-taken for good. And gevent replaces them by ones for the greenlets of a single thread, and threads by greenlets: an
-event loop in a greenlet would count as running in all others, where Django then refuses each query. So the node's
-thread is always one of the operating system, and all that it shares with others is an ``Outcome``, which has no lock.
+The primitives of ``threading`` are unsuitable, for two reasons. First, they have locks, which a signal handler or a
+forked child may find taken for ever. Second, gevent replaces threads with greenlets, and these primitives with versions
+that work only among the greenlets of one thread. An event loop in a greenlet would count as running in all other
+greenlets, and Django would then refuse each query there.
+
+So the node's thread is always a thread of the operating system. It communicates with other threads only through
+``Outcome``, a future without a lock.
 """
 
 from __future__ import annotations
@@ -24,15 +27,19 @@ from vsync.node.values.events import Excluded, T
 
 FORKED: Final = "this was begun before a fork, and stays with the parent process: begin it again in the child"
 SLEEP_SECONDS_MAX: Final = 3600
-"""A wait without a timeout would let gevent conclude that nothing can wake the greenlet."""
+"""The longest single sleep. In a wait without a timeout, gevent could conclude that nothing can wake the greenlet."""
 EXIT_SECONDS: Final = 10
 
 _forks = 0
-_with_hubs: dict[Outcome[None], Callable[[], object]] = {}  # the end of each thread under gevent, and what stops it
+# The threads started under gevent. Maps the outcome that marks a thread's end to the function that stops the thread.
+_with_hubs: dict[Outcome[None], Callable[[], object]] = {}
 
 
 def this_process() -> tuple[int, int]:
-    """Return what tells this process from its ancestors. A pid can repeat, and a fork in C runs no hook of Python."""
+    """Return a value that identifies this operating-system process: its pid, and the number of forks that led to it.
+
+    Both are needed, because a pid can be reused, and a fork in C code does not run the hook that counts forks.
+    """
     return os.getpid(), _forks
 
 
@@ -42,9 +49,10 @@ def this_thread() -> object:
 
 
 class Outcome(Generic[T]):
-    """A result or an error, which any thread or signal handler may set. The first one counts.
+    """A future without a lock. Any thread or signal handler may set its result or error, and the first one counts.
 
-    One that ``ends_at_fork`` is for the node's thread to set. A forked child lacks that thread, so there it has failed.
+    Pass ``ends_at_fork`` if the node's thread is to set the outcome. A forked child lacks that thread, so in the child
+    the outcome counts as failed.
     """
 
     def __init__(self, *, ends_at_fork: bool = False) -> None:
@@ -54,7 +62,7 @@ class Outcome(Generic[T]):
 
     @property
     def is_inherited(self) -> bool:
-        """Whether it ``ends_at_fork``, and this is a forked child."""
+        """Whether the outcome was created with ``ends_at_fork`` in a process from which this one was forked."""
         return self._process is not None and self._process != this_process()
 
     @property
@@ -90,7 +98,10 @@ class Outcome(Generic[T]):
 
 
 class Flag(threading.Event):
-    """The event ``lost`` of a block. In a forked child it is set, since nothing would tell the child of a loss."""
+    """The event ``lost``, which signals that a lock, job or session has been lost.
+
+    In a forked child, the event is always set, because nothing would notify the child of a loss.
+    """
 
     def __init__(self) -> None:
         super().__init__()
@@ -114,7 +125,10 @@ class Flag(threading.Event):
 
 
 def wait_for_any(outcomes: Collection[Outcome[Any]], timeout: float | None) -> bool:
-    """Wait until one of these is done, and return whether one is. Under gevent, other greenlets run meanwhile."""
+    """Wait until one of ``outcomes`` is done, and return True. Return False if the timeout passes first.
+
+    Under gevent, other greenlets run meanwhile.
+    """
     deadline = time.monotonic() + (math.inf if timeout is None else timeout)
     sleep, wake = _sleeper()
     try:
@@ -154,7 +168,10 @@ def start_thread(name: str, run: Callable[[], object], stop: Callable[[], object
 
 @atexit.register
 def _end_threads_with_hubs() -> None:
-    """The interpreter kills a thread that wakes while it shuts down. Inside a greenlet, that crashes the process."""
+    """At exit, stop the node threads that were started under gevent, and wait for them.
+
+    The interpreter kills a thread that wakes during shutdown, and inside a greenlet this crashes the process.
+    """
     for ended, stop in _with_hubs.copy().items():
         if not ended.is_done:
             stop()
@@ -162,7 +179,10 @@ def _end_threads_with_hubs() -> None:
 
 
 def _sleeper() -> tuple[Callable[[float], object], Callable[[], object]]:
-    """Return a function that sleeps for some seconds, and one with which any thread ends that sleep, or prevents it."""
+    """Return a pair of functions: one sleeps for some seconds, and the other wakes the sleeper from any thread.
+
+    If the wake-up comes first, the sleep returns at once.
+    """
     if _gevent_patches():
         import gevent.event
 

@@ -4,6 +4,6 @@
 - `text_files` turns the bytes of users' files into text.
 - `whole_files` writes a file so that it appears under its name only when it is complete.
 - `shell` quotes the paths and other words in the commands that reports suggest.
-- `own_source` tells the user's source files from those of vsync and Python.
+- `own_source` distinguishes the user's source files from those of vsync and Python.
 - `locate` finds the specification, the traces, the manual and the stateful models, in a checkout or an installation.
 """

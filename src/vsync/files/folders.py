@@ -1,11 +1,13 @@
 """Lists the files in and below a folder that a user names. Traces, models and modules are all found this way.
 
-- A link to a folder is followed, but one to a folder above the named one only if the caller asks for that, since it
-  brings in everything beside it. No folder is entered twice, and one that a link also leads to keeps its own name.
-- A folder that cannot be read is an error, since nobody can tell what would go unchecked. That does not apply to
-  those that a file system keeps for itself, such as `lost+found`.
-- Hidden folders and files, whose names begin with a dot, are left out unless the caller asks for them. So are virtual
-  environments of Python, whose files are those of installed packages, such as vsync's own models.
+- A symbolic link to a folder is followed. The exception is a link to a folder above the named one, which would bring in
+  all its other contents. Such a link is followed only if the caller asks for it.
+- No folder is entered twice. A folder that can be reached both directly and through a link is listed under its own
+  name.
+- A folder that cannot be read is an error, since nobody can know what would go unchecked. This does not apply to the
+  folders that belong to the file system, such as `lost+found`.
+- Hidden folders and files, whose names begin with a dot, are left out unless the caller asks for them. So are Python's
+  virtual environments, which contain the files of installed packages, such as vsync's own models.
 """
 
 import fnmatch
@@ -31,8 +33,11 @@ def files_below(
 ) -> list[Path]:
     """Returns the sorted files in and below a folder whose names match a pattern, such as `*.tla`.
 
-    A broken link counts as a file, so that reading it fails, and so does a link upwards that is not followed, so that a
-    report can name it. If `folder` is no folder, it has no files. `on_skipped` gets each folder that is left out.
+    `hidden` includes hidden files and virtual environments. Without it, `on_skipped` is called with each folder that is
+    left out. `upwards` follows links to folders above `folder`. If `folder` is not a folder, the result is empty.
+
+    A broken link is returned like a file, so that the attempt to read it fails. A link upwards that is not followed is
+    returned too, so that a report can name it.
 
     Raises:
         InputError: If a folder cannot be read.

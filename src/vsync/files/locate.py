@@ -122,9 +122,11 @@ def source_files() -> dict[str, Path]:
 
 
 def edited_source(start: Path) -> tuple[Path, Path] | None:
-    """Return a checkout in or above `start` and its `src` or `tests/models`, if that is not the code that is running.
+    """Detect that the user works in a checkout whose code differs from the vsync that is running.
 
-    That happens after `pip install .`, which installs a copy.
+    This happens when files are edited after `pip install .`, which installs a copy. The checkout is looked for in and
+    above the folder `start`. Returns the checkout and its folder that differs, `src` or `tests/models`. Returns None if
+    there is no checkout, or no difference.
     """
     folders = (start, *start.parents)
     checkout = next((each for each in folders if os.path.isfile(each / "src" / "vsync" / "version.py")), None)

@@ -1,4 +1,6 @@
-"""Tells the user's source files from those of vsync and Python, so that a report can show only the user's lines."""
+"""Distinguishes the user's source files from those of vsync and Python, so that a report can show only the user's
+lines.
+"""
 
 import os
 import re

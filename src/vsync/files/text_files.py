@@ -1,12 +1,13 @@
 """Turns the bytes of users' files into text, without guessing an encoding.
 
-A file is in UTF-8, unless a byte-order mark says that it is in UTF-16 or UTF-32, as Windows PowerShell writes it.
+A file is read as UTF-8, unless a byte-order mark says that it is in UTF-16 or UTF-32, as Windows PowerShell writes it.
 
 Logs, histories and models often have a few bytes of a local code page, such as an `é` in Latin-1 in a comment or in an
-error message. Each such byte becomes its letter in Latin-1: E9 becomes `é`. In another code page that is the wrong
-letter, but two values that differ only there stay different, which they would not with U+FFFD, and a word mostly stays
-a word for a regular expression. Where the letter itself matters, as in a path or a password, the caller asks for
-`strict`, and gets a UnicodeDecodeError.
+error message. Each byte that is not valid is decoded as Latin-1, so E9 becomes `é`. For another code page, this gives
+the wrong letter, but it is better than the replacement character U+FFFD. Two values that differ only in such bytes stay
+different, and a word mostly stays a word for a regular expression.
+
+Where the letter itself matters, as in a path or a password, the caller passes `strict`, and gets a UnicodeDecodeError.
 """
 
 import codecs
@@ -19,12 +20,16 @@ UTF_8: Final = "utf-8-sig"
 """The codec of UTF-8 that skips a byte-order mark."""
 _KEEP_BYTES: Final = "vsync-keep-bytes"
 KEPT_BYTES: Final = r"\x80-\xff"
-"""The characters that may stand for bytes, as a range in a regular expression. Most of those bytes were letters."""
+"""The characters to which invalid bytes are decoded, as a range for a regular expression.
+
+Most such bytes were letters.
+"""
 
 
 def encoding_of(start: bytes) -> str:
     """Returns the codec for a file that begins with these bytes."""
-    if start.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)):  # first, since one begins like that of UTF-16
+    # Test for UTF-32 first, because its little-endian mark begins with the mark of UTF-16.
+    if start.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)):
         return "utf-32"
     return "utf-16" if start.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else UTF_8
 
@@ -46,7 +51,7 @@ def utf8_text(data: bytes, *, strict: bool = False) -> str:
 
 
 def has_kept_bytes(text: str) -> bool:
-    """Whether a text has a character that may stand for a byte which was not valid."""
+    """Whether a text has a character that may be an invalid byte which was decoded as Latin-1."""
     return bool(re.search(f"[{KEPT_BYTES}]", text))
 
 

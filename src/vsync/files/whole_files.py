@@ -1,8 +1,10 @@
-"""Writes a file so that it appears under its name only when it is complete.
+"""Writes a file atomically, so that it appears under its name only when it is complete.
 
-The content goes into a hidden file beside it, which then takes its name in one step. So neither a reader nor a crash
-finds half of a file. All files are replaced this way, except those of a node's data directory: `vsync.node.storage`
-must also know that the new name survives a loss of power. Whether a file may be replaced, `vsync.outputs` decides.
+The content goes into a hidden file in the same folder, which is then renamed in one step. So neither a reader nor a
+crash finds half of a file. `vsync.outputs` decides whether a file may be replaced.
+
+All files are replaced this way, except those of a node's data directory. For those, `vsync.node.storage` must also make
+sure that the rename survives a loss of power.
 """
 
 import contextlib
@@ -62,10 +64,11 @@ def folders_for(path: Path, *, private: bool = False) -> Iterator[None]:
 
 
 def is_private(sources: Iterable[Path], output: Path) -> bool:
-    """Whether a file that shows what is in the `sources` must be private, because other users cannot read them all.
+    """Whether the file `output` must be private, because other users cannot read all the `sources` from which it is
+    made.
 
-    That may be due to a source's own mode, or to a folder above it which does not have the `output` too. A folder
-    among the sources stands for its files.
+    A source may be unreadable because of its own mode, or because of a folder above it. Folders that also contain
+    `output` are ignored, since they protect the output too. A folder among the sources stands for its files.
     """
     around_output = Path(os.path.realpath(output)).parents
     for source in sources:
@@ -80,7 +83,7 @@ def is_private(sources: Iterable[Path], output: Path) -> bool:
 def cannot_write(path: Path, problem: OSError, *, otherwise: str = "name another") -> InputError:
     """Returns the error for a write that has failed, with the file, the cause, and the remedy.
 
-    That is to free some space if the disk is full, and `otherwise` if not.
+    If the disk is full, the remedy is to free some space. For any other cause, the remedy is the text `otherwise`.
     """
     remedy = "free some space, or name another place" if problem.errno in NO_ROOM else otherwise
     return InputError(f"{path}: cannot write the file ({problem.strerror or problem}): {remedy}")
@@ -88,9 +91,10 @@ def cannot_write(path: Path, problem: OSError, *, otherwise: str = "name another
 
 @contextlib.contextmanager
 def whole_file(path: Path, *, private: bool = False) -> Iterator[Path]:
-    """Yields a temporary path, whose content goes to a path that a user has named if the block ends normally.
+    """Yields a temporary path to write to. If the block ends normally, its content is moved to `path`.
 
-    A file is replaced as by `replacing`, and a device or a pipe is written to. Raises InputError if that fails.
+    An ordinary file is replaced atomically, as by `replacing`. If `path` is a device or a pipe, the content is written
+    to it. Raises InputError if that fails.
     """
     try:
         if not path.name or path.is_dir():
@@ -110,7 +114,8 @@ def replacing(path: Path, *, private: bool = False) -> Iterator[Path]:
     """
     target = Path(os.path.realpath(path))
     old = target.stat() if target.exists() else None
-    partial = target.with_name(f".{target.name[:50]}.{os.urandom(4).hex()}.part")  # names have a greatest length
+    # The length of a file's name is limited.
+    partial = target.with_name(f".{target.name[:50]}.{os.urandom(4).hex()}.part")
     partial.touch(0o600 if old or private else 0o666, exist_ok=False)  # the old file may be private
     try:
         yield partial

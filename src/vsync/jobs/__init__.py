@@ -13,7 +13,7 @@ one of two modules, each of which yields results as they arrive:
 
 ``cores`` counts the cores that this process may use, which is what the commands mean by all cores.
 
-``progress`` accompanies a search for a failing run: it shows the status, keeps the time limit, and lets the search
+``progress`` accompanies a search for a failing run: it shows the status, enforces the time limit, and lets the search
 report what it has found before Ctrl-C or SIGTERM takes effect.
 
 The other modules stop work:

@@ -29,7 +29,7 @@ def usable_cores(root: Path = Path("/")) -> int:
 def _cgroups(root: Path) -> Iterator[Path]:
     """Yield the folders of this process's cgroup and of those above it, since each of their quotas applies.
 
-    Some may not exist: a container may be told the path that its cgroup has on the host, but find it at the top.
+    Some may not exist: a container may see the path that its cgroup has on the host, but have it mounted at the top.
     """
     try:
         lines = os.fsdecode((root / "proc/self/cgroup").read_bytes()).splitlines()

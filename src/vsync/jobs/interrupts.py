@@ -1,7 +1,7 @@
-"""Ctrl-C, SIGTERM and SIGHUP: a run that they end leaves no process and no file behind.
+"""Handles Ctrl-C, SIGTERM and SIGHUP, so that an interrupted command leaves no process and no file behind.
 
-Python turns Ctrl-C into an exception, which may come between any two steps of the main thread: also in the
-middle of starting another process, before its id is known. `deferred_signals` makes such steps atomic.
+Python turns Ctrl-C into an exception, which may come between any two steps of the main thread. It may even come while
+another process is being started, before the id of that process is known. `deferred_signals` makes such steps atomic.
 """
 
 import contextlib
@@ -52,9 +52,10 @@ def exit_on_signals() -> contextlib.AbstractContextManager[None]:
 
 
 def interrupt_on_signals() -> contextlib.AbstractContextManager[None]:
-    """Like `exit_on_signals`, but raises `Terminated`. That is for commands.
+    """Turns SIGTERM and SIGHUP into the exception `Terminated` inside the block, so that the usual clean-up runs.
 
-    A command may run its user's program, and would take a SystemExit for a failure of that program.
+    Commands use this in place of `exit_on_signals`. A command may run its user's program, and would mistake a
+    SystemExit for a failure of that program.
     """
     raised_at = -math.inf
 
@@ -81,10 +82,10 @@ def _handled_by(handler: _Handler) -> Iterator[None]:
 
 @contextlib.contextmanager
 def deferred_signals() -> Iterator[None]:
-    """Delays these signals until the end of the block, or until `deliver_deferred`; only the last one takes effect.
+    """Delays Ctrl-C, SIGTERM and SIGHUP until the end of the block, or until `deliver_deferred` is called.
 
-    Processes started in the block do not inherit this. It does nothing inside another such block, or outside the main
-    thread, which alone handles signals.
+    If several signals arrive, only the last one takes effect. Processes started in the block do not inherit the delay.
+    This does nothing inside another such block, or outside the main thread, which alone handles signals.
     """
     if _blocks or not _in_main_thread():
         yield
@@ -153,7 +154,7 @@ class _Block:
 
 
 _blocks: list[_Block] = []
-"""The block that the main thread is in, if any."""
+"""The `deferred_signals` block that the main thread is in, if any."""
 
 
 def _in_main_thread() -> bool:

@@ -21,17 +21,19 @@ if TYPE_CHECKING:
 EXIT_SECONDS_MAX: Final = 10.0
 """How long to wait for killed descendants. One that is blocked on a failed disk may never exit."""
 OWN_GROUP: Final[int] = getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0)
-"""Keeps Ctrl-C from a process on Windows; on other systems, its session does."""
+"""The creation flag that shields a child process from Ctrl-C on Windows. Elsewhere, a new session does that."""
 _REAPER: Final = Path(__file__).with_name("reaper.py")
 _POLL_SECONDS: Final = 0.001
 _LISTS_CHILDREN: Final = os.path.exists("/proc/thread-self/children")
 
 
 class Reaper:
-    """A small process that kills the children of this one if this one is killed, and then removes their `scratch`.
+    """A small helper process that kills this process's children, and removes the folder `scratch`, if this process is
+    killed.
 
-    A child in its own session gets no signal that is meant for its parent, and after SIGKILL the parent can tell it
-    nothing. But the reaper's input then ends. It starts with the first child.
+    A child in its own session does not get the signals that are meant for its parent, and a parent cannot clean up
+    after SIGKILL. But the reaper notices the parent's death, because its standard input ends. The reaper is started
+    when the first child is added.
     """
 
     def __init__(self, scratch: Path | None = None) -> None:
@@ -121,7 +123,10 @@ def _kill_sessions(leaders: set[int]) -> set[int]:
 
 
 def _wait_for_exit(groups: set[int]) -> None:
-    """SIGKILL only starts an exit. Until that is complete, a process holds its memory, ports and file locks."""
+    """Wait until the processes in these process groups have exited, for at most `EXIT_SECONDS_MAX`.
+
+    SIGKILL only starts an exit. Until the exit is complete, a process holds its memory, ports and file locks.
+    """
     deadline = time.monotonic() + EXIT_SECONDS_MAX
     while _signal_groups(groups, 0) and time.monotonic() < deadline:
         # Zombies stay in their group, and the first process of a container may never reap them.

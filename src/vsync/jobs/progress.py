@@ -36,7 +36,7 @@ TIME_LIMIT: Final = "the time limit"
 SCREEN_SECONDS: Final = (1.0, 0.1)
 """On a terminal: when the status first appears, and how often it is redrawn. A short search shows none."""
 LOG_SECONDS: Final = (5.0, 15.0)
-"""The same in a log, where each status is a line."""
+"""When standard error is no terminal: the seconds until the first status line, and between further ones."""
 PATIENCE_SECONDS: Final = 2.0
 """How long a search may take to end after a signal, before it is interrupted wherever it is."""
 
@@ -56,7 +56,7 @@ class SearchProgress:
     Attributes:
         began: The value of `time.monotonic` from which the time limit counts.
         runs: How many runs were made, without those of shrinking.
-        aimed_runs: How many of them were aimed. `vsync conform` makes `aimed_runs_planned` beside the planned runs.
+        aimed_runs: How many of those were steered into a rare situation. `vsync conform` adds `aimed_runs_planned`.
         validated_runs: How many of them TLC has validated; None if it is not to validate them.
         stopped_by: What has ended the search or the shrinking early: `TIME_LIMIT`, "Ctrl-C", "SIGTERM" or "SIGHUP".
             It is empty if nothing has.
@@ -144,9 +144,10 @@ class SearchProgress:
         self._status.say(f"{self._name}: {text}")
 
     def must_stop(self, reserve_seconds: float = 0.0) -> bool:
-        """Return whether the time is over, except for a reserve.
+        """Return whether the search must stop, because at most `reserve_seconds` of its time limit are left.
 
-        Ask only if there is more to do, since a yes is reported as an early end.
+        Call this only if there is more to do, because a result of True is reported as an early end. Raises
+        KeyboardInterrupt if a signal has arrived.
         """
         self.raise_if_interrupted()
         if self.time_limit is not None and self.seconds + reserve_seconds >= self.time_limit:
@@ -154,9 +155,10 @@ class SearchProgress:
         return bool(self.stopped_by)
 
     def raise_if_interrupted(self) -> None:
-        """Raise KeyboardInterrupt again after a signal. Call this before believing the outcome of a run.
+        """Raise KeyboardInterrupt if a signal has arrived. Call this before trusting the outcome of a run.
 
-        The code under test may have caught the first one, or failed because of it. That failure would be no bug.
+        The code under test may have caught the first KeyboardInterrupt, or failed because of it. Such a failure would
+        be no bug.
         """
         if self.is_interrupted:
             raise KeyboardInterrupt
@@ -172,7 +174,7 @@ class SearchProgress:
         return f"{ended} None of them has failed."
 
     def finish(self, failure: str = "") -> None:
-        """Show what an early end would hide. Then let a signal have its usual effect, which may end this process.
+        """Report how the search ended, if necessary. Then deliver a delayed signal, which may end this process.
 
         Args:
             failure: The report of the failing run, if there is one. It is shown only after a signal, because the
@@ -198,7 +200,7 @@ class SearchProgress:
         return self
 
     def __exit__(self, *error: object) -> bool:
-        """Give the signals back. After one of them, swallow the exception with which it has ended the block."""
+        """Restore the signal handlers. If a signal has arrived, suppress the exception that has ended the block."""
         if self._reminder:
             self._reminder.cancel()
         for number, handler in self._handlers.items():
@@ -207,7 +209,10 @@ class SearchProgress:
         return self.is_interrupted
 
     def _interrupt(self, number: int, frame: FrameType | None) -> None:
-        """Raise KeyboardInterrupt, now or at the next safe place. SystemExit would be a failing test to Hypothesis."""
+        """Handle a signal by raising KeyboardInterrupt, now or at the next safe point.
+
+        SystemExit would not do, because Hypothesis would count it as a failing test.
+        """
         if self.is_interrupted:
             if self.seconds >= self._signalled_at + PATIENCE_SECONDS:
                 raise KeyboardInterrupt
@@ -279,16 +284,19 @@ class StatusLine:
 
     @contextlib.contextmanager
     def _standard_error(self) -> Iterator[TextIO]:
-        """Get past the capture of pytest, which shows output only when a test has ended."""
+        """Yield standard error, with pytest's capture suspended. pytest would show the output only when the test has
+        ended.
+        """
         capture = self._pytest.pluginmanager.getplugin("capturemanager") if self._pytest else None
         with capture.global_and_fixture_disabled() if capture else contextlib.nullcontext():
             yield sys.stderr or io.StringIO()  # a program without a console has none
 
 
 def _pytest_config() -> Any:
-    """Return the configuration of the pytest run that has called this function, if any.
+    """Return the configuration of the pytest run that has called this function, or None, by searching the stack.
 
-    A plugin would be told it, but pytest would load that plugin in every project that has vsync installed.
+    A pytest plugin could get the configuration directly, but pytest would load that plugin in every project that has
+    vsync installed.
     """
     frame = inspect.currentframe()
     while frame:

@@ -1,8 +1,9 @@
-"""Cleans up after a process that was killed. `process_tree.Reaper` runs it as a script, in a session of its own.
+"""Cleans up after a process that was killed. `process_tree.Reaper` runs this file as a script, in a session of its own.
 
-It reads sessions from standard input, `+SESSION` to add one and `-SESSION` to forget it. If some are left when the
-input ends, it kills them, and removes the folder in which they have worked. Its arguments are that folder, or an empty
-one, and then the folders in which it finds vsync and psutil.
+The script reads the ids of Unix sessions from standard input: `+SESSION` adds one, and `-SESSION` removes it. If
+sessions are left when the input ends, the script kills their processes, and removes the folder in which they have
+worked. The first argument is that folder, or an empty string. The other arguments are the folders from which to import
+vsync and psutil.
 """
 
 import sys

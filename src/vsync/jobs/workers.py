@@ -42,7 +42,10 @@ _NO_GUARD: Final = (
 )
 
 _CANCELLED: Final = threading.Event()
-"""Set in a worker when its parent says so through a pipe. A shared event has a lock, which a killed worker may keep."""
+"""Set in a worker when its parent signals through a pipe that it wants no further result.
+
+A `multiprocessing.Event` would not do, because it has a lock that a killed worker might never release.
+"""
 
 
 class WorkersLost(EngineError):
@@ -73,7 +76,8 @@ def results_of(
     from multiprocessing import Pipe, active_children
 
     workers: list[BaseProcess] = []
-    # Each worker writes to this pipe when it has begun, and the parent when it stops. Nobody reads, so all see that.
+    # Each worker writes to this pipe when it has started, and the parent writes when it stops. Nobody reads from the
+    # pipe, so every process can poll it to see whether the other side has written.
     here, there = Pipe()
     with here, there, _naming_the_cause(workers, here), _pool(cores, here, there) as pool:
         with _ctrl_c_blocked():  # workers inherit the blocked signals
@@ -128,7 +132,10 @@ def _result(done: Future[Result]) -> Result:
 
 @contextlib.contextmanager
 def _naming_the_cause(workers: list[BaseProcess], here: Connection) -> Iterator[None]:
-    """Says in the error which worker was killed, or that none could begin. The pool ends the others with SIGTERM."""
+    """Adds the cause to a `WorkersLost` that the block raises: which worker was killed, or that no worker could start.
+
+    Workers that have ended by SIGTERM are ignored, because the pool ends the remaining workers that way.
+    """
     try:
         yield
     except WorkersLost as error:

@@ -8,7 +8,7 @@ nest, so that each layer reads only its own part. A multicast of a process looks
         ProcessMessage       its content: the sending process, and the groups and processes that it addresses
           SymbolTable        the payload of the application
 
-A message outlasts the packet that first carried it: sites hold it until it is stable, and forward it in other packets,
+A message outlives the packet that first carried it: sites hold it until it is stable, and forward it in other packets,
 for example in the flush before a new view. Begin with ``multicast``.
 
 - ``multicast``: messages with their ordering information; the packets of CBCAST, ABCAST, GBCAST and the flush;

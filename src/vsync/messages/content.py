@@ -212,19 +212,27 @@ class DirectoryShown(WireStruct, frozen=True, kw_only=True, tag=0x5A):
 
 
 class DirectoryWithDeparted(DirectoryShown, frozen=True, kw_only=True, tag=0x61):
-    """The directory, and the processes whose failure has been applied: for each site, a bitmap of their numbers."""
+    """The directory of all groups, together with the processes that have been removed because they failed.
+
+    ``departed`` has pairs of a site and a bitmap of the numbers of its failed processes.
+    """
 
     departed: tuple[tuple[Address, bytes], ...]
 
 
 class Welcome(WireStruct, frozen=True, kw_only=True, tag=0x56):
-    """Older members have installed a view with these pairs of a group and a newcomer.  Spec: Groups!Welcome."""
+    """Announces that an older member has installed a view with each newcomer, so that the newcomer may get its events.
+
+    ``newcomers`` has pairs of a group and a process.
+
+    Spec: Groups!Welcome.
+    """
 
     newcomers: tuple[tuple[Address, Address], ...]
 
 
 class WelcomeLeft(WireStruct, frozen=True, kw_only=True, tag=0x59):
-    """The members of this site cannot welcome the newcomers of these groups yet, so other sites may do it."""
+    """The sending site cannot welcome the newcomers of these groups yet, and leaves that to other sites."""
 
     groups: tuple[Address, ...]
 
@@ -264,7 +272,10 @@ def senders_in(content: Content) -> tuple[Address, ...]:
 
 
 def spoken_for(content: Content) -> tuple[Address, ...]:
-    """The processes on whose behalf the content is sent. They must run at its sender.  Spec: Groups!Genuine."""
+    """Return the processes on whose behalf the content is sent. They must run at the site that sends it.
+
+    Spec: Groups!Genuine.
+    """
     if type(content) is GroupChanges:
         found = []
         for c in content.changes:

@@ -19,7 +19,10 @@ class Unheard(WireStruct, frozen=True, kw_only=True, tag=0x4B):
 
 
 class Vouch(WireStruct, frozen=True, kw_only=True, tag=0x4D):
-    """From the oldest site of a large view: it recently heard from all sites but these.  Spec: Heartbeats!Vouched."""
+    """From the oldest site of a large view: it has recently heard from all sites except those in ``but``.
+
+    Spec: Heartbeats!Vouched.
+    """
 
     view: Ordinal
     but: tuple[Address, ...]

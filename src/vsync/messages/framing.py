@@ -13,6 +13,9 @@ class Part(WireStruct, frozen=True, kw_only=True, tag=0x2D):
 
 
 class Bundle(WireStruct, frozen=True, kw_only=True, tag=0x2E):
-    """The encodings of several packets in one datagram, in order. Only recordings have them, from nodes of 0.1.0."""
+    """The encodings of several packets in one datagram, in order.
+
+    Nodes no longer send bundles. They occur only in recordings made with release 0.1.0.
+    """
 
     packets: tuple[bytes, ...]

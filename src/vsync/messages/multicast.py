@@ -15,7 +15,10 @@ from vsync.types import Address, MessageId, Natural, WireStruct
 
 
 class Predecessor(WireStruct, frozen=True, kw_only=True):
-    """A message that must be delivered first: the destinations where it may still be missing, and its number if known.
+    """A reference to a message that must be delivered before the message that names it.
+
+    ``to`` has the destinations that may not have delivered the predecessor yet. ``number`` is its position in the total
+    order, or 0 if that is not known.
 
     Spec: CbcastLists!Predecessor.
     """
@@ -29,7 +32,7 @@ class Stamp(WireStruct, frozen=True, kw_only=True):
     """The ordering information of a message.
 
     ``kind`` is ``"cbcast"``, ``"abcast"``, ``"uniform"`` or ``"gbcast"``; ``after`` are the messages to be delivered
-    before it; ``clock`` is the sender's logical clock; ``number`` is the place in the total order, or 0 while it has
+    before it; ``clock`` is the sender's logical clock; ``number`` is its position in the total order, or 0 if it has
     none; ``epoch`` is the epoch in which it was multicast.
     Spec: CbcastLists!Stamp.
     """
@@ -70,27 +73,31 @@ class Data(WireStruct, frozen=True, kw_only=True, tag=0x22):
 
 
 class Flush(WireStruct, frozen=True, kw_only=True, tag=0x23):
-    """All messages of earlier views that the sender holds and does not know to be stable."""
+    """The first packet of a flush, with all messages of earlier views that the sender holds and does not know to be
+    stable.
+    """
 
     view: Natural
     unstable: tuple[Message, ...]
 
 
 class Ready(WireStruct, frozen=True, kw_only=True, tag=0x24):
-    """The sender holds every message of earlier views that any member held."""
+    """The second packet of a flush: the sender now holds every message of earlier views that any member held."""
 
     view: Natural
 
 
 class Acknowledgement(WireStruct, frozen=True, kw_only=True, tag=0x25):
-    """What its sender has delivered in the view: one count for each rank."""
+    """Reports how many multicasts of each member the sender has delivered in the view. ``time`` is indexed by rank."""
 
     view: Natural
     time: tuple[Natural, ...]
 
 
 class Delivered(WireStruct, frozen=True, kw_only=True, tag=0x26):
-    """What its sender has delivered so far: for each process, the number of its last delivered multicast.
+    """Reports what the sender has delivered.
+
+    ``time`` pairs each process with the number of its last delivered multicast.
 
     Spec: CbcastLists!AcknowledgementPacket.
     """
@@ -100,7 +107,10 @@ class Delivered(WireStruct, frozen=True, kw_only=True, tag=0x26):
 
 
 class Stability(WireStruct, frozen=True, kw_only=True, tag=0x2F):
-    """In a large view: the receiver's last multicast that the sender has delivered, and which messages are stable.
+    """The acknowledgement that members of a large view send each other.
+
+    ``number`` identifies the receiver's last multicast that the sender has delivered. ``stable`` names messages that
+    are now stable.
 
     Spec: CbcastLists!StabilityPacket.
     """
@@ -149,9 +159,13 @@ class Close(WireStruct, frozen=True, kw_only=True, tag=0x2B):
 
 
 class Settled(WireStruct, frozen=True, kw_only=True, tag=0x2C):
-    """The sender has every message of the epoch that any member had.  Spec: Gbcast!SettlePacket.
+    """Announces that the sender has finished exchanging the messages of an epoch that is being closed.
 
-    In a large view it goes to the gatherer, and says that the others have all messages that the sender had for them.
+    In a small view, this means that the sender has every message of the epoch that any member had. In a large view, it
+    means that the others have all messages that the sender had for them. There the packet goes only to the oldest
+    member, the *gatherer*.
+
+    Spec: Gbcast!SettlePacket.
     """
 
     view: Natural
@@ -159,7 +173,10 @@ class Settled(WireStruct, frozen=True, kw_only=True, tag=0x2C):
 
 
 class Handover(WireStruct, frozen=True, kw_only=True, tag=0x30):
-    """``Close`` in a large view; the receiver answers with ``Taken``.  Spec: Gbcast!HandoverPacket."""
+    """Closes an epoch in a large view, as ``Close`` does in a small one. The receiver answers with ``Taken``.
+
+    Spec: Gbcast!HandoverPacket.
+    """
 
     view: Natural
     epoch: Natural
@@ -174,7 +191,10 @@ class Taken(WireStruct, frozen=True, kw_only=True, tag=0x31):
 
 
 class AllSettled(WireStruct, frozen=True, kw_only=True, tag=0x3A):
-    """From the gatherer of a large view: all members have settled the epoch.  Spec: Gbcast!AllSettledPacket."""
+    """From the oldest member of a large view: all members have finished exchanging the messages of the epoch.
+
+    Spec: Gbcast!AllSettledPacket.
+    """
 
     view: Natural
     epoch: Natural
@@ -195,7 +215,10 @@ class DeliveryConfirmed(WireStruct, frozen=True, kw_only=True, tag=0x39):
 
 
 class DirectReply(WireStruct, frozen=True, kw_only=True, tag=0x3B):
-    """Bytes from one process to another, outside the multicast protocols, to be delivered after the site ``view``."""
+    """A reply from one process to another, which bypasses the multicast protocols.
+
+    The receiving site delays the reply until it has installed the site view with the number ``view``.
+    """
 
     view: Natural
     sender: Address

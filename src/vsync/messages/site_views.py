@@ -27,7 +27,9 @@ class Change(WireStruct, frozen=True, kw_only=True):
 
 
 class Proposal(WireStruct, frozen=True, kw_only=True):
-    """A proposed view, with the ballot of the proposal, and whether the coordinator was free to propose any view.
+    """A proposal for the next site view, with the ballot under which it was made.
+
+    ``free`` is true if the coordinator chose the view itself, and did not have to repeat an earlier proposal.
 
     Spec: SiteViews!Proposal.
     """
@@ -101,7 +103,9 @@ class Commitment(WireStruct, frozen=True, kw_only=True, tag=0x49):
 
 
 class Dismissal(Commitment, frozen=True, kw_only=True, tag=0x4C):
-    """To a site that is not in the last of these views; ``past`` says that it was in one that is forgotten.
+    """Notifies a site that it is not in the last of these views.
+
+    ``past`` says that the site was a member of an earlier view, which the sender no longer remembers.
 
     Spec: SiteViews!Dismiss.
     """

@@ -9,10 +9,11 @@ from vsync.types import Address, Natural, Ordinal, WireStruct
 
 
 class StateAsked(WireStruct, frozen=True, kw_only=True, tag=0x35):
-    """To an elder of a joiner: the joiner asks for the blocks of the state that it lacks.
+    """From a joiner to an older member: a request for the blocks of the state that the joiner lacks.
 
-    ``view`` is the view that adds the joiner; ``next`` is how many blocks it has; ``transfer`` is how many other donors
-    it has asked before.
+    ``view`` is the view that adds the joiner. ``next`` is how many blocks the joiner has, and ``transfer`` is how many
+    other donors it has asked before.
+
     Spec: StateTransfer!AskPacket.
     """
 
@@ -25,10 +26,12 @@ class StateAsked(WireStruct, frozen=True, kw_only=True, tag=0x35):
 
 
 class StateBlock(WireStruct, frozen=True, kw_only=True, tag=0x34):
-    """To a joiner: one block of the state, or a piece of one; its number (from 1), and how many there are.
+    """To a joiner: one block of the state, or a piece of one.
 
-    ``origin`` is the view in which the state was reset, or 0 if it never was. ``more`` says whether the block of
-    the application continues in the next packet. ``transfer`` is that of the request: a joiner takes no other blocks.
+    ``number`` counts the blocks from 1, and ``total`` says how many there are. ``origin`` is the view in which the
+    state was reset, or 0 if it never was. ``more`` says whether the application's block continues in the next packet.
+    ``transfer`` repeats that field of the request, and the joiner ignores blocks with another value.
+
     Spec: StateTransfer!BlockPacket.
     """
 
@@ -58,7 +61,7 @@ class BlockReceived(WireStruct, frozen=True, kw_only=True, tag=0x32):
 
 
 class TransferDone(WireStruct, frozen=True, kw_only=True, tag=0x33):
-    """To the elders of a joiner: it has its state.  Spec: StateTransfer!DonePacket."""
+    """From a joiner to the older members: the joiner has its state.  Spec: StateTransfer!DonePacket."""
 
     group: Address
     view: Ordinal

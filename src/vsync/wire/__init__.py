@@ -14,7 +14,7 @@ the receiver in reverse::
 
 The decoders are strict. Bytes that are no valid packet raise ``RemoteProtocolError``, so the state machines see only
 well-formed packets. Checks that depend on the receiver's state, such as whether the sender is a member, belong to the
-protocols (``genuine``). Beyond that, sites trust each other to forward messages unchanged.
+protocols (see ``genuine``). Beyond that, sites trust each other to forward messages unchanged.
 
 Strictness limits how the format can grow. Suppose that A is upgraded first, and its views have gained a field. If A
 sent that field, even empty, B would reject every packet with a view in it. That is why ``codec.trimmed`` omits the list

@@ -89,7 +89,10 @@ def decode(data: bytes, bytes_max: int = BYTES_MAX) -> Packets:
 
 
 def decode_any_form(data: bytes, bytes_max: int = BYTES_MAX) -> Packets:
-    """Like ``decode``, but accept any encoding of a valid packet. Sites use this, and save encoding each one again."""
+    """Decode and validate a packet like ``decode``, but also accept an encoding that is not canonical.
+
+    Sites use this function, because the check in ``decode`` has to encode each packet again.
+    """
     packet = _packet(_body(data, bytes_max))
     if rule := broken_rule(packet):
         raise _invalid(f"in {type(packet).__name__}, {rule}")
@@ -115,7 +118,7 @@ def _packet(body: Body) -> Packets:
 def _is_canonical(body: Body, packet: Packets) -> bool:
     """Whether this is the canonical encoding of the packet, with numbers in their shortest form and sorted sets."""
     again = _ENCODER.encode(trimmed(packet) if type(packet) in _WITH_LISTS else packet)
-    return len(again) == len(body) and again.startswith(body)  # `==` would compare a view byte by byte
+    return len(again) == len(body) and again.startswith(body)  # `==` would compare a memoryview byte by byte
 
 
 def _invalid(reason: str) -> RemoteProtocolError:

@@ -54,7 +54,7 @@ ACKNOWLEDGEMENT, FRAGMENT, LAST_FRAGMENT = 1, 2, 3
 _WIDE_KIND = 255
 _HEADER = struct.Struct(">BBHQQQQ")
 _CRC = struct.Struct(">I")
-_READ = struct.Struct(">BBH16sQQI").unpack_from  # both, with the two addresses as one field
+_READ = struct.Struct(">BBH16sQQI").unpack_from  # reads the header and the CRC, with both addresses as one field
 _CRC_AT = _HEADER.size
 HEADER_BYTES = _CRC_AT + _CRC.size
 DATAGRAM_BYTES_MAX = HEADER_BYTES + FRAGMENT_BYTES_MAX
@@ -63,7 +63,7 @@ DATAGRAM_BYTES_MAX = HEADER_BYTES + FRAGMENT_BYTES_MAX
 class Fragment(Struct, frozen=True, kw_only=True, gc=False):
     """A part of a message, and whether it is the last one.  Spec: Link!Fragments."""
 
-    part: bytes | memoryview  # a wide one is not copied out of its message or its datagram
+    part: bytes | memoryview  # a large fragment is a memoryview, to avoid copying it
     last: bool
 
     def as_json(self) -> dict[str, Any]:
@@ -151,7 +151,9 @@ def decode(data: bytes) -> LinkPacket:
 
 @cache
 def fast_crc32() -> Callable[..., int]:
-    """The same CRC-32 from a faster library, if that is installed. It is not available in a browser."""
+    """Return the function ``crc32`` of the faster library zlib-ng, or that of zlib if zlib-ng is missing, as in a
+    browser.
+    """
     try:
         from zlib_ng import zlib_ng
     except ImportError:
@@ -168,7 +170,7 @@ def _ends(both: bytes) -> tuple[Address, Address]:
 
 
 def _folded(site: Address) -> int:
-    """The 64 bits for a site whose incarnation is above 65,535."""
+    """Pack the address of a site whose incarnation is above 65,535 into the 64 bits that the header has for it."""
     upper = site >> 64
     return site & NUMBER_MAX | upper >> 8 << 16 | _WIDE_KIND << 8 | upper & 0xFF
 

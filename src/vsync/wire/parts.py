@@ -48,14 +48,20 @@ def held_in(packet: Any) -> tuple[Message, ...]:
 
 
 def abridged(packet: Packet, had: Collection[MessageId]) -> Packet:
-    """The packet without the contents of the messages that its receiver has had."""
+    """Return the packet with a placeholder for the content of each forwarded message whose id is in ``had``.
+
+    ``had`` names the messages that the receiver has already received.
+    """
     if not had:
         return packet
     return _holding(packet, tuple(replace(m, payload=OMITTED) if m.id in had else m for m in held_in(packet)))
 
 
 def completed(packet: Packet, received: Mapping[MessageId, Message]) -> Packet:
-    """The packet with the contents that its sender has left out, as far as the receiver still holds them."""
+    """Restore the contents that the sender has omitted from a packet, from the receiver's own copies in ``received``.
+
+    The placeholder stays if the receiver no longer has that message.
+    """
     held = held_in(packet)
     if not held or Omitted not in [type(m.payload) for m in held]:
         return packet

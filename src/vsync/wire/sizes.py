@@ -14,7 +14,10 @@ CALL_BYTES_MAX: Final = 1 << 20
 """The default limit on the encoded size of one request."""
 
 CALL_BYTES_LIMIT: Final = BYTES_MAX // 2
-"""The highest such limit that a site accepts. It leaves room for the rest of the packet."""
+"""The highest value to which a site's limit on the size of a request can be set.
+
+It leaves room for the rest of the packet.
+"""
 
 
 def check_size(request: Request, bytes_max: int) -> None:
