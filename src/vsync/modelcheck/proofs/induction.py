@@ -139,7 +139,7 @@ def refute(proof: Proof, bug: str, *, effort: int = 1, timeout_seconds: float | 
     doubtful = [q for q in asked if not q.trivial and _decide(q, bound.renewed(), QUICK)[0] != z3.unsat]
     for sizes in _sizes(proof):
         for question in doubtful:
-            if picture := _within(proof, question, sizes, bound.renewed()):
+            if picture := _small_counterexample(proof, question, sizes, bound.renewed()):
                 return Answer(
                     question=question,
                     verdict=ProofVerdict.REFUTED,
@@ -172,9 +172,9 @@ def _answer(proof: Proof, question: Question, bound: Effort, *, confirm: bool = 
     if not satisfiable and question.trivial:
         result = _Result(ProofVerdict.HOLDS)
     elif question.kind is Kind.ARITHMETIC:
-        result = _calculated(question, bound)
+        result = _check_arithmetic(question, bound)
     else:
-        result = (_taken if satisfiable else _proved)(question.within or proof, question, bound)
+        result = (_check_vacuity if satisfiable else _check_claim)(question.within or proof, question, bound)
     opinion = None
     if confirm and result.formulas:
         has_integers = question.kind is Kind.ARITHMETIC
@@ -208,7 +208,7 @@ def _cases(question: Question, formulas: Sequence[Formula]) -> list[Sequence[For
     return [[*assumed, Not(part)] for part in question.claim.children()]
 
 
-def _proved(proof: Proof, question: Question, bound: Effort) -> _Result:
+def _check_claim(proof: Proof, question: Question, bound: Effort) -> _Result:
     """Try to prove a question's claim, and return the verdict, with a small counterexample if one is found.
 
     After z3's first attempt, we search the smallest states for a counterexample, and only then make the expensive
@@ -220,12 +220,12 @@ def _proved(proof: Proof, question: Question, bound: Effort) -> _Result:
         if found == z3.unsat:
             return _Result(ProofVerdict.HOLDS, formulas=formulas)
         for sizes in states:
-            if picture := _within(proof, question, sizes, bound):
+            if picture := _small_counterexample(proof, question, sizes, bound):
                 return _Result(ProofVerdict.REFUTED, _shrunk(proof, question, sizes, picture, bound))
     return _Result(ProofVerdict.REFUTED if found == z3.sat else ProofVerdict.UNKNOWN)
 
 
-def _calculated(question: Question, bound: Effort) -> _Result:
+def _check_arithmetic(question: Question, bound: Effort) -> _Result:
     """Try to prove a lemma of arithmetic, and return the verdict. A refutation shows numbers that violate the lemma."""
     found, formulas = _decide(question, bound, (*EASY, *HARD))
     if found == z3.unsat:
@@ -237,7 +237,7 @@ def _calculated(question: Question, bound: Effort) -> _Result:
     return _Result(ProofVerdict.REFUTED, picture)
 
 
-def _taken(proof: Proof, question: Question, bound: Effort) -> _Result:
+def _check_vacuity(proof: Proof, question: Question, bound: Effort) -> _Result:
     """Answer a question of vacuity, by searching for an example with few elements.
 
     The verdict is "holds" if one exists.
@@ -287,14 +287,14 @@ def _shrunk(proof: Proof, question: Question, sizes: Sequence[int], picture: Pic
     for i in range(len(sizes)):
         while sizes[i] > 1:
             fewer = [*sizes[:i], sizes[i] - 1, *sizes[i + 1 :]]
-            smaller = _within(proof, question, fewer, bound)
+            smaller = _small_counterexample(proof, question, fewer, bound)
             if smaller is None:
                 break
             sizes, picture = fewer, smaller
     return picture
 
 
-def _within(proof: Proof, question: Question, sizes: Sequence[int], bound: Effort) -> Picture | None:
+def _small_counterexample(proof: Proof, question: Question, sizes: Sequence[int], bound: Effort) -> Picture | None:
     """Return a counterexample in which the sorts have the given sizes, or None if z3 finds none within its limits."""
     if bound.timed_out:
         return None

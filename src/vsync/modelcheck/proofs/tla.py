@@ -167,7 +167,7 @@ class _Writer:
         fixed: dict[int, str] = {}
         rest = []
         for part in _conjuncts(holds(*elements)):
-            place = _pinned(part, elements)
+            place = _fixed_by_equation(part, elements)
             if place is None or place[0] in fixed:
                 rest.append(part)
             else:
@@ -314,7 +314,7 @@ def _conjuncts(formula: Formula) -> list[Formula]:
     return [formula]
 
 
-def _pinned(part: Formula, elements: Sequence[Term]) -> tuple[int, Any] | None:
+def _fixed_by_equation(part: Formula, elements: Sequence[Term]) -> tuple[int, Any] | None:
     """Recognize an equation that fixes one of the variables in `elements`, and return that variable's index and value.
 
     Return None if `part` is no such equation, or if the value itself depends on one of the variables.
