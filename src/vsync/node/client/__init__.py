@@ -29,7 +29,7 @@ Receiving:
 - ``merged``: all groups as one stream, for ``Node.events``.
 - ``monitor``: the stream of joins, leaves and failures, for ``Node.monitor``.
 - ``user_code``: calls the synchronous callbacks, and turns a stray ``CancelledError`` of any into an ordinary error.
-  That of a group's ``save`` is only logged, by ``membership``.
+  A stray ``CancelledError`` of a group's ``save`` is only logged, by ``membership``.
 
 Reaching the site:
 

@@ -68,7 +68,11 @@ class Exclusions:
         del self._processes[:-1]
 
     def check(self, *, is_read: bool = False) -> None:
-        """Raise ``Excluded`` if the program has lost a group through an exclusion and does not know yet."""
+        """Raise ``Excluded`` if the program has lost a group through an exclusion and does not know yet.
+
+        ``is_read`` says that the caller reads events. A read raises even if a task that only sends has already got the
+        error.
+        """
         if len(self._processes) == 1:  # as for nearly every multicast
             return
         for process in self._unhandled():

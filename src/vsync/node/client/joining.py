@@ -77,9 +77,9 @@ class StalledLoads(Counter[str]):
         self._stalled_at.pop(group, None)
 
     def note(self, group: str, seconds: float) -> None:
-        """Count an attempt to join that stalled for ``seconds``.
+        """Count an attempt to join in which the state's ``load`` made no progress for ``seconds``.
 
-        Raise ``Refused`` after ``STALLED_LOADS_MAX`` in a row.
+        Raises ``Refused`` after ``STALLED_LOADS_MAX`` such attempts in a row.
         """
         self._stalled_at[group] = asyncio.get_running_loop().time()
         self[group] += 1
@@ -251,7 +251,10 @@ def _accept_loss(call: calls.Join, membership: Membership, state: Transferable |
 
 
 async def _leave(process: Process, membership: Membership | None) -> None:
-    """Leave, and wait for the new view unless the majority is lost."""
+    """Leave a group, and wait for the view without this process.
+
+    The wait ends early if the majority is lost, or after ``LEAVE_SECONDS``.
+    """
     with contextlib.suppress(TimeoutError, Excluded):
         async with time_limit(LEAVE_SECONDS):
             if membership and process.memberships.get(membership.name) is membership:

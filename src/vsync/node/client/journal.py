@@ -1,7 +1,7 @@
 """Writes the journal: all inputs and calls of an application, from which ``vsync.testing.replay`` repeats its run.
 
 ``Journal`` stands between the application and its site, and sees the calls and notices. ``Recorder`` sees the other
-inputs (``inputs``), and writes each with its place among the application's steps (``journal_format``). An input is
+inputs (``inputs``), and writes each with its index among the application's steps (``journal_format``). An input is
 written before the application can act on it, so the journal of a killed process has all that it was told.
 
 Nothing here delays or reorders a callback, so a simulation makes the same run with a journal as without one.
@@ -240,7 +240,7 @@ class Recorder:
             self._within = within
 
     def notify(self, listener: calls.NoticeListener, notice: calls.Notice, spawn: int) -> None:
-        """Record a notice, and pass it to the application."""
+        """Write a notice from the site to the journal, and then pass the notice to the application."""
         if not self.is_open:
             return listener.notify(notice)
         if not self._within:

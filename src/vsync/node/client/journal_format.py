@@ -2,7 +2,7 @@
 
 A journal has a line that names its version, followed by frames. With rotation, the frames continue in further parts.
 A frame is a big-endian length, and then that many bytes of MessagePack.
-In version 3, each frame is an ``Entry``: a call, a notice or another input, with its place in the application's run.
+In version 3, each frame is an ``Entry``: a call, a notice or another input, with its index in the application's run.
 Versions 1 and 2 have only calls and notices with their times, and nil in place of the bodies of calls.
 
 A *step* is one callback of the application, such as a task that runs until its next ``await``. The event loop runs
@@ -99,7 +99,10 @@ class Sample(_Tagged, frozen=True):
 
 
 class Fired(_Tagged, frozen=True):
-    """The timer with this ``number`` has fired. ``when`` is the time for which it was set."""
+    """A journal entry: a timer of the application has fired.
+
+    ``number`` counts the timers in the order in which they were set. ``when`` is the time for which this timer was set.
+    """
 
     number: int
     when: float
@@ -125,7 +128,7 @@ class Piece(_Tagged, frozen=True):
 
 
 class Collected(_Tagged, frozen=True):
-    """The event loop closes an async generator that the garbage collector has found."""
+    """A journal entry: the event loop closes an unfinished async generator that was garbage-collected."""
 
 
 class Cancelled(_Tagged, frozen=True):

@@ -34,9 +34,10 @@ class Senders:
         self._loop = asyncio.get_running_loop()
 
     async def wait(self, to: To) -> None:
-        """Wait until the current task may multicast to these destinations, or is deadlocked.
+        """Wait until the current task may multicast to these destinations.
 
-        This always yields once.
+        This also returns if the task would otherwise wait for ever, because it is the reader that causes the
+        backpressure. It always yields to the event loop at least once.
         """
         task, ticket = asyncio.current_task(), next(self._tickets)
         if not self._will_wake:

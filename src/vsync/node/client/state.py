@@ -117,14 +117,15 @@ class Transferable:
         return self.save_chunks()
 
     def refusal_for(self, joiner: Address) -> bytes | None:
-        """Return the data to send instead of the state to a joiner that must not get the state.
-
-        None allows the transfer.
-        """
+        """Return None if this joiner may have the state, and otherwise the bytes to send to it instead."""
         return None
 
     async def load_whole(self, data: bytes) -> None:
-        """Load a state that was sent as one byte string. If the application's ``load`` expects chunks, it gets them."""
+        """Load a state that was sent as one byte string.
+
+        If the application's ``load`` expects chunks, it gets the string as a single chunk. A string that begins with
+        ``PACKED`` is split into the chunks that it encodes.
+        """
         if self.on_load:
             self.on_load(StateDigest(data, has_borders=False))
         if data.startswith(PACKED):

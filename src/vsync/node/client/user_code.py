@@ -31,7 +31,10 @@ _COMMON: Final = frozenset((type(None), bool, int, float, str, bytes, tuple, lis
 
 
 class StrayCancellation(RuntimeError):
-    """Takes the place of the ``CancelledError`` of a callback, which is its ``__cause__``."""
+    """Raised when a callback of the application raises ``CancelledError`` although its task was not cancelled.
+
+    The ``CancelledError`` is the ``__cause__`` of this error.
+    """
 
 
 def call(function: Callable[..., T], *arguments: object) -> T:

@@ -56,8 +56,9 @@ class Listing:
     def counted(self, mark: Mark) -> frozenset[str]:
         """Return the nodes among which quorums are counted for the log that ``mark`` describes.
 
-        These are the nodes that the log records as having a copy, and that may still run a member. Nodes without a vote
-        count only if the service names them, or if there are no others.
+        These are the nodes that the log records as having a copy, and that may still run a member. Learners are left
+        out, and so are non-voters that the service's ``nodes=`` does not name. But if that would leave no node, they
+        count too.
         """
         holders = self.possible.intersection(mark.holders)
         return (holders & self.countable) or holders
@@ -74,17 +75,19 @@ class Listing:
     def holders_in_view(self, mark: Mark, nodes: Iterable[str]) -> tuple[str, ...]:
         """Return the nodes that have a copy of the log once a new view is installed.
 
-        ``mark`` records the earlier such nodes, and ``nodes`` are the nodes of the new view. A node whose member has
-        failed is still included, because its log remains on disk. A node that was removed from the cluster is left out.
+        The result combines the nodes that ``mark`` already records with ``nodes``, the nodes of the new view. A node
+        whose member has failed is still included, because its log remains on disk. A node that was removed from the
+        cluster is left out.
         """
         # If a failed member stopped counting, the holders could shrink to one node, and so to one disk.
         return tuple(sorted(self.listed.intersection((*mark.holders, *nodes))))
 
     def known_after_cover(self, earlier: KnownHolders, mark: Mark) -> KnownHolders:
-        """Return ``earlier``, extended by the nodes of the view in ``mark``.
+        """Add the nodes of a view to a log's record of the nodes that are known to have a copy of the log.
 
-        Call this when that view has become covered, which means that updates may be acknowledged in it. If the era or
-        the cluster's list of nodes has changed since ``earlier`` was recorded, its nodes are outdated and are dropped.
+        ``earlier`` is the record so far, and ``mark`` has the view. Call this once updates may be acknowledged in that
+        view. If the era or the cluster's list of nodes has changed since ``earlier`` was recorded, its nodes are
+        outdated and are dropped.
         """
         kept = earlier.nodes if (earlier.era, earlier.version) == (mark.era, self.version) else ()
         return KnownHolders(mark.era, self.version, tuple(sorted({*kept, *mark.nodes})))

@@ -28,9 +28,7 @@ class Fate(StrEnum):
 
     @property
     def is_refused(self) -> bool:
-        """Whether the joiner must fail and leave its log untouched, because joining could destroy acknowledged
-        updates.
-        """
+        """Whether the joiner must fail and leave its log untouched, to protect updates that may be acknowledged."""
         return self in (Fate.AHEAD, Fate.LOST, Fate.UNLOGGED)
 
     @property

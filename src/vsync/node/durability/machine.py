@@ -135,9 +135,9 @@ class DurabilityMachine:
         return listing.has_half(self._replica) and all_have_logged and not self.needs_era(listing)
 
     def next_mark(self) -> Mark:
-        """Return the ``Mark`` that the log would have after a write now.
+        """Return how far the log would go if the member wrote to it now.
 
-        If the log has it already, no write is needed.
+        If the log on disk already has this ``Mark``, no write is needed.
         """
         covered = self.covered
         if not covered and self.log.starts == self._replica.starts:  # it has rejoined, or the list has changed
@@ -147,8 +147,9 @@ class DurabilityMachine:
     def may_acknowledge(self, starts: int, view: int, updates: int) -> bool:
         """Return whether the updates up to a given point are durable.
 
-        The arguments identify the point by the numbers of its start, its view and its update. The updates must be in
-        this member's log, and the view watermark must have been raised to their view.
+        The arguments identify the point: ``starts`` numbers the run of the service, ``view`` the view, and ``updates``
+        the update. The updates must be in this member's log, and the view watermark must have been raised to their
+        view.
         """
         # Being in the log is not enough. Until the view is covered, a restart could still choose an older log.
         return (starts, view, updates) <= self.log.reach and (starts << VIEW_BITS | view) <= self.covered
@@ -206,7 +207,7 @@ class DurabilityMachine:
 
     @action("Durability!Claim")
     def claim(self, known: Known) -> list[Effect]:
-        """Complete a restart by reserving its number, with an effect that raises the start watermark.
+        """Complete this member's restart of the service, and return the effect that reserves the number of the new run.
 
         Several members may have chosen the same number for a restart, but only one of them has the group at a time.
         """

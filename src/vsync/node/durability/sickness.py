@@ -42,7 +42,7 @@ HICCUP_SECONDS: Final = 2
 STRIKES_FOR_PROBATION: Final = 3
 """After how many departures in quick succession a member counts as flapping, and has to wait before it returns.
 
-A member that announces why it leaves is known to be sick, so it gets this many strikes at once.
+A member that announces why it leaves is known to be sick, so its one departure counts as this many.
 """
 PROBATION_SECONDS_MIN, PROBATION_SECONDS_MAX = 2, 60
 STABLE_SECONDS: Final = 60
@@ -85,7 +85,11 @@ class Lag:
 
     @property
     def is_lagging(self) -> bool:
-        """Whether recent slow waits add up to ``patience_seconds``. The first fast wait makes this false again."""
+        """Whether the member or node has kept the others waiting for too long.
+
+        Slow waits in a row must add up to ``patience_seconds``. With fast waits between them, they must add up to
+        ``HICCUP_SECONDS`` more. This is false whenever the latest wait was fast.
+        """
         return self.usual_seconds > 0
 
     @property
@@ -160,8 +164,9 @@ class SicknessMachine:
     # -- Leaving --------------------------------------------------------------------------------
 
     def is_over_the_limit(self, write_seconds: float) -> bool:
-        """Return whether a write has reached ``disk_seconds_max``, so that the writer leaves without asking its
-        peers.
+        """Return whether a write has taken ``disk_seconds_max`` or longer.
+
+        The writer then leaves without asking its peers.
         """
         return self._write_seconds_max is not None and write_seconds >= self._write_seconds_max
 

@@ -54,7 +54,7 @@ WAS_REMOVED: Final = f"{REMOVED}. To bring it back, run `vsync member add`, and 
 class ForeignState(ValueError):
     """The data directory holds the state of a different node or cluster than the settings describe.
 
-    The message is a predicate, to be printed after the name of the file.
+    The message is the rest of a sentence that begins with the name of the file.
     """
 
 
@@ -72,8 +72,9 @@ class LifecycleMachine(LifecycleState):
 
     @property
     def who(self) -> Address:
-        """The address under which steps are recorded: the current site's, or else that of the node's first
-        incarnation.
+        """The address under which this machine's steps are recorded.
+
+        It is the address of the current site. Without a site, it is the address of the node's first incarnation.
         """
         return self.discovery.site or Address.of_site(self.roster.number or 1)
 
@@ -89,12 +90,10 @@ class LifecycleMachine(LifecycleState):
     # -- Inputs ---------------------------------------------------------------------------------
 
     def observe(self, seen: Observation) -> list[Effect]:
-        """Update the machine's knowledge of the time, the other nodes and the site.
+        """Update the machine's knowledge of the time, the other nodes and the site. Call this before each other input.
 
-        Call this before each other input.
-
-        The result is normally empty. It can only contain a recorded step, when the node first learns of a logged
-        service.
+        The result is normally empty. When the node first learns of a logged service, the result may contain a recorded
+        step.
         """
         was_bound = self.is_bound
         if self.roster.listed.era:  # the test only saves work: era 0 is before any forced quorum
@@ -183,7 +182,7 @@ class LifecycleMachine(LifecycleState):
         return self._accept(incarnation, votes)
 
     def watermarks_raised(self, watermarks: dict[str, int], logs: dict[str, int]) -> list[Effect]:
-        """Store new values of the watermarks, and of ``logs``, which says how far each of this node's logs goes."""
+        """Store new values of the watermarks, together with ``logs``, which says how far each log of this node goes."""
         return self._store(replace(self.stored, watermarks=watermarks, logs=logs))
 
     def hello_received(self, hello: Hello) -> list[Effect]:
@@ -332,7 +331,7 @@ class LifecycleMachine(LifecycleState):
 
     @action("Lifecycle!Join")
     def _join(self, granter: Hello) -> list[Effect]:
-        """Begin a site with the incarnation that was granted."""
+        """Accept the incarnation that the sender of ``granter`` has offered, and start a site that joins with it."""
         discovery = self.discovery
         discovery.join(granter)
         self.roster.has_run = True
@@ -380,7 +379,7 @@ class LifecycleMachine(LifecycleState):
 
     @action("Lifecycle!Cease")
     def _cease(self) -> list[Effect]:
-        """Drop the votes of a site that is excluded."""
+        """Drop the stored votes of this node's site, which has learned that it is excluded."""
         return self._store(self.stored.excluded(self.discovery.incarnation))
 
     @action("Lifecycle!Forget")
@@ -431,13 +430,15 @@ class LifecycleMachine(LifecycleState):
         return []
 
     def _seek(self, heard: Heard) -> list[Effect]:
-        """Try to become a site: join a running cluster, or else accept an invitation to a bootstrap, or else propose
-        one.
+        """Try to become a site, and return the effects of the best step that is possible now.
+
+        The node prefers to join a running cluster. Otherwise it accepts an invitation to a bootstrap, or proposes a
+        bootstrap itself.
         """
         if granter := self.discovery.granter(heard):
             return self._join(granter)
-        # A node that pledged itself while a lease that it has granted still runs could start a system beside the
-        # holder.
+        # Suppose that this node has granted a lease that still runs. If the node pledged itself now, it could start a
+        # new system while the site with that lease still acts.
         if not self.may_pledge() or self.obstructed():
             return []
         if invitation := self.discovery.invitation(heard):
@@ -448,10 +449,10 @@ class LifecycleMachine(LifecycleState):
         return [] if self._awaits_news(others, doubts=self.discovery.would_doubt(others)) else self._invite(others)
 
     def _awaits_news(self, others: Heard, *, doubts: bool) -> bool:
-        """Return whether to delay a bootstrap with ``others``, because a node with a later list of nodes may yet
-        connect.
+        """Return whether to delay a bootstrap with ``others``.
 
-        ``doubts`` says that too few of the bootstrapping nodes still have their stored state.
+        The delay gives a node with a later list of nodes the time to connect. ``doubts`` says that too few of the
+        bootstrapping nodes still have their stored state.
         """
         return self.still_listens(others, doubts=doubts) or (doubts and bool(self.unlisted_contacts()))
 

@@ -72,7 +72,9 @@ def last_views(records: Records, system: str) -> list[SiteView]:
 
 
 def ended(records: Records, system: str) -> set[Address]:
-    """Return the sites of ``system`` (one run of the cluster) that ``records`` show will never vote again.
+    """Return the sites that will never vote again, according to the stored votes in ``records``.
+
+    ``system`` names the run of the cluster to which the sites belong.
 
     Spec: Lifecycle!Ended.
     """
@@ -127,7 +129,7 @@ def later_lists(records: Records, listed: NodeList) -> list[NodeList]:
 
 
 def electorates(records: Records, listed: NodeList) -> list[frozenset[int]]:
-    """Return the sets of voters in each of which a restart of the cluster needs a majority.
+    """Return each set of voters of which a restart of the cluster needs a majority.
 
     There is one set for ``listed``, and one for each other list of nodes under which absent nodes might act or restart.
 
@@ -178,7 +180,8 @@ def may_have_forgotten(records: Records, listed: NodeList) -> bool:
 def founding_list(records: Records, listed: NodeList) -> NodeList:
     """Return the list of nodes with which a restarted cluster begins.
 
-    This is ``listed``, with a greater version if a later list has been proposed.
+    The result has the nodes of ``listed``. If a later list has been proposed, the result gets a version above that
+    list's, so that the proposal cannot come back.
     """
     later = later_lists(records, listed)
     # A missing node may have installed a list that was only proposed here. The new version must exceed it, or that list

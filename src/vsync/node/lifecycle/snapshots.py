@@ -22,8 +22,9 @@ def snapshot(state: LifecycleState) -> dict[str, Any]:
 
 
 def _attempt(state: LifecycleState) -> dict[str, Any]:
-    """Return the specification's variable ``attempt``: the node's phase, and the invitation or grant it has
-    accepted.
+    """Return the specification's variable ``attempt``: the node's phase, and the offer that it has accepted.
+
+    The offer is an invitation to a bootstrap, or an incarnation with which to join.
     """
     attempt = state.discovery
     if state.view:

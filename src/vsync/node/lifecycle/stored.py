@@ -165,8 +165,9 @@ class StoredState(msgspec.Struct, frozen=True):
         return replace(self, votes={}, counts=False, promised=0, proposed=())
 
     def _proposing(self, listed: NodeList | None) -> StoredState:
-        """Return the state with ``listed`` added to the proposed lists of nodes, if it is later than the stored
-        list.
+        """Return the state with ``listed`` added to the proposed lists of nodes.
+
+        The state is unchanged unless ``listed`` is later than the stored list.
         """
         # A missing node may have installed that list, so a restart needs a majority of it too.
         if not listed or listed in self.proposed or listed.version <= (self.nodes.version if self.nodes else 0):

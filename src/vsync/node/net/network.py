@@ -55,7 +55,7 @@ class Clock:
     def tick(self, heard: int = 0) -> int:
         """Advance the clock, and return its new value.
 
-        ``heard`` is a value received from another node, which it exceeds.
+        ``heard`` is a value that another node has sent. The result is always greater than ``heard``.
         """
         self.number = max(self.number + 1, heard + 1, self.microseconds())
         return self.number

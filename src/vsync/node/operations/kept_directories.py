@@ -1,6 +1,6 @@
 """Decides whether the data directories of removed nodes may be deleted.
 
-They may once a majority of each logged service's nodes has the service's latest log.
+A directory may be deleted once a majority of each logged service's nodes has the service's latest log.
 
 The *holders* of a service are the voters that have run a member, and so have a copy of its log. If two of three hosts
 are replaced before the application runs on the new ones, one holder is left, and would be a majority by itself. The

@@ -25,7 +25,7 @@ has one ``ProcessProxy``, which it reaches in one of three ways::
 Terms:
 
 - A *call* is a request from a process to its site. A *notice* is an answer or an event that the site sends back.
-- A *holder* of a state is a member that has it. A *holder* of a log is a node that has a copy of it.
+- In identifiers, the ``holders`` of a state are the members that have it. Those of a log are the nodes with a copy.
 - A process is *frozen* while its daemon hears nothing from it.
 - A *marker* is a group whose name shows that a frozen process's session has timed out.
 - A *stand-in* and a *deputy* are processes that the daemon starts to act for a frozen process. A stand-in keeps a
@@ -36,6 +36,6 @@ Terms:
 The failure detector watches sites, not processes. Suppose that a member attached to a daemon is stopped by a signal.
 Its socket stays open and the daemon keeps sending heartbeats, so nobody is suspected. Its unread events pile up, and
 backpressure would then stop all senders to its groups forever. So ``client_connection`` excludes a process that has
-hung for ``unread_seconds_max``, unless it is the youngest holder of a state that a joiner is waiting for; so if all
-holders hang, one of them stays. A membership with a shorter timeout of its own, which is a session, ends sooner.
+hung for ``unread_seconds_max``, unless a joiner waits for a state and this is the youngest member with it. So if all
+those members hang, one stays. A membership with a shorter timeout of its own, which is a session, ends sooner.
 """

@@ -45,6 +45,6 @@ without it and complete an update. A's failure detector may not have noticed any
 with the old value. But A's lease needs grants from a majority, and whoever grants one promises not to vote A out while
 it lasts. So A's processes have stopped being served before B and C can install that view.
 
-This assumes that the clocks of the hosts run at the same rate, within 5%. A lease also ends early when the holder's
+This assumes that the clocks of the hosts run at the same rate, within 5%. A lease also ends early when its site's
 port refuses connections, if the setting ``trust_refusals`` takes that as proof of its death.
 """

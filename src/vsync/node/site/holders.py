@@ -1,6 +1,6 @@
 """Keeps the members that have a group's state from being excluded as slow while a joiner waits for that state.
 
-In this module, a *holder* is a member that has the state.
+In the names of this module, ``holders`` are the members that have the state.
 
 A synchronous ``save()`` or ``load()`` blocks the event loop, and an embedded node falls silent with it. To a failure
 detector that looks like a crash, but the kernel of its host still accepts connections. So a silent site is *spared*
@@ -93,8 +93,7 @@ class Holders:
         return process in self._needed_until
 
     def spared(self) -> set[Address]:
-        """Return the suspected sites that must not be excluded yet, because they may only be busy with a state
-        transfer.
+        """Return the suspected sites that must not be excluded yet, since they may only be busy with a state transfer.
 
         This also starts and stops the probes that check whether those sites' hosts are alive. Other suspected sites are
         excluded as usual.

@@ -67,8 +67,9 @@ class Notices:
         self._release()
 
     def cancel(self, slot: Slot, group: str) -> None:
-        """Remove the slot that was reserved for a join's result, and drop the queued views and similar notices of
-        ``group``.
+        """Remove the slot that was reserved for the result of a join, because the join was given up.
+
+        The views and other membership notices of ``group`` that are queued behind the slot are dropped too.
         """
         held, index = list(self._held), self._held.index(slot)
         of_groups = (calls.View, calls.Configured, calls.Save, calls.Left)

@@ -85,8 +85,9 @@ class _RecentlyDeparted(Departed):
 
 class _ForgetfulNewcomers(Newcomers):
     def note_joins(self, views: Mapping[Newcomer, int]) -> None:
-        """Do nothing, as in releases up to 0.6.0. A process that came back could thus be welcomed for an earlier
-        view.
+        """Do nothing, as releases up to 0.6.0 did.
+
+        A process that rejoined a group could therefore be welcomed on account of a view from before it left.
         """
 
     def removed(self) -> frozenset[Newcomer]:

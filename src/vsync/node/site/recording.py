@@ -117,8 +117,9 @@ class SiteRecorder:
         return cast(LinkedSite, _Proxy(linked, inputs))
 
     def recorded_leases(self, machine: LeaseMachine) -> LeaseMachine:
-        """Return a proxy for the lease machine that records each input, or ``machine`` if inputs need not be
-        recorded.
+        """Return a proxy for the lease machine that records each input.
+
+        If inputs need not be recorded, the result is ``machine`` itself.
         """
         if not self._clock:
             return machine
@@ -127,7 +128,7 @@ class SiteRecorder:
     def record(self, process: Address, effect: ToProcess) -> None:
         """Write an event of a process to the trace.
 
-        This does nothing if the trace is derived from the site's inputs.
+        With the setting ``steps`` this does nothing, because the events are then derived from the site's inputs.
         """
         if self._trace and not self._trace.is_derived:
             self._trace.record(process, effect)

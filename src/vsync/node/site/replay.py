@@ -120,8 +120,9 @@ class SiteReplay(SiteTrace):
         return [str(process) for process in self.linked.site.processes if process not in self._ended]
 
     def early_end(self) -> EarlyEnd | None:
-        """Return a description of the truncation if the replay has found this recording to be truncated, or else
-        None.
+        """Return a description of how this recording is truncated.
+
+        Returns None if the recording is complete, or if the replay has not found a truncation yet.
         """
         lacks_its_mark = self.start.marks_end and not self._has_end_mark and not self.next
         if not (self.cut_off or lacks_its_mark):

@@ -62,7 +62,7 @@ class Upload:
     def attach(self, connection: Connection, fetch: Fetch) -> None:
         """Begin to send the state over the joiner's connection.
 
-        Raises ``RemoteProtocolError`` if that has happened before.
+        Raises ``RemoteProtocolError`` if the joiner has connected before, or if the stream is closed.
         """
         if self._connection or self.is_over:
             raise RemoteProtocolError(f"the state for {fetch.joiner} has been fetched already")

@@ -30,9 +30,7 @@ class _Check(NamedTuple):
 
 
 class ViewChecks:
-    """Asks the voters whether this site's view is still the latest one, and answers the same question for other
-    sites.
-    """
+    """Asks the voters whether this site's view is still the latest, and answers that question for other sites."""
 
     def __init__(self, driver: Driver, system: str, peers: Peers) -> None:
         self._driver = driver
@@ -98,8 +96,9 @@ class ViewChecks:
         return site == self._who or self._peers.hello_of(site, self._system) is not None
 
     def _confirmed(self, number: int, by: Address) -> None:
-        """Count the confirmation of site ``by`` for check ``number``, and complete the check once a quorum has
-        confirmed.
+        """Count one site's confirmation of the view, and complete the check once a quorum has confirmed.
+
+        ``number`` identifies the check, and ``by`` is the confirming site.
 
         Spec: ViewChecks!IsConfirmed.
         """

@@ -126,11 +126,10 @@ class Database:
             self._record(progress_of(self._connection, self._schema.appended))
 
     def append(self, statement: str, values: Sequence[object], last_row: int) -> None:
-        """Execute and commit one SQL statement that adds rows to the table ``appended``.
+        """Execute and commit one SQL statement that adds rows to the database's append-only table.
 
-        This is faster than ``transaction``.
-
-        ``last_row`` is the rowid of the table's last row afterwards.
+        That table is the one that the constructor's ``appended`` names. ``last_row`` is the rowid of its last row
+        afterwards. This is faster than ``transaction``.
         """
         self._check_owner()
         with _as_storage_errors(self.path):
@@ -140,8 +139,9 @@ class Database:
             self._record(Progress(*self._progress[:3], last_row))
 
     def measure_disk(self) -> DiskSpace:
-        """Return the size of the file's disk, and the space that will be free once SQLite has merged its write-ahead
-        log.
+        """Return the size and the free space of the disk that has this database.
+
+        The free space excludes what the file will grow by when SQLite merges its write-ahead log.
 
         This also recomputes the size limit of the write-ahead log. A limit that was set before the disk or a quota
         shrank could fill the disk.

@@ -34,8 +34,9 @@ class SimulatedDisk(Protocol):
         """Raise SQLite's error for a full disk, unless ``size`` more bytes fit into ``database``."""
 
     def committing(self, database: Path, sql: sqlite3.Connection) -> AbstractContextManager[None]:
-        """Return a context manager for a transaction, which raises SQLite's "disk full" on exit if the changes do not
-        fit.
+        """Return a context manager that encloses the statements of one transaction.
+
+        On exit, it raises SQLite's error for a full disk if the changes do not fit.
         """
 
 

@@ -31,8 +31,9 @@ STEP_BYTES_MAX: Final = 1 << 20
 
 
 def reserve_of(disk_bytes: int) -> int:
-    """Return how many bytes are reserved on a disk of this size for deletions, updates in flight and the node's
-    votes.
+    """Return how many bytes must stay free on a disk of this size.
+
+    The reserve is for deletions, for updates in flight, and for the node's votes.
     """
     return min(disk_bytes // 4, RESERVE_BYTES_MAX)
 
@@ -92,10 +93,10 @@ class Budget(Struct, frozen=True):
         return self.size > 0 and self.headroom < self._ample_headroom
 
     def has_far_more_room(self, other_headroom: int) -> bool:
-        """Return whether this disk has far more room than another member's full disk, so that the other member may
-        leave.
+        """Return whether this disk has far more room than the full disk of another member.
 
-        ``other_headroom`` is the ``headroom`` of the full disk. This disk may be low on space, but must not be full.
+        If so, the member with the full disk may leave. ``other_headroom`` is the ``headroom`` of that disk. This disk
+        may be low on space, but must not be full.
 
         Disks that fill at nearly the same time must not count. Their members would leave one after another, each to
         gain a little room, when the service should raise its space alarm instead.
@@ -109,8 +110,9 @@ class Budget(Struct, frozen=True):
         return max(self.claimed // 3, reserve_of(self.size))
 
     def is_tight(self) -> bool:
-        """Return whether the logs should release their free pages, because a backup or another log may need the
-        space.
+        """Return whether the logs should release their free pages.
+
+        They should when the disk has so little room that a backup or another log may need the space.
         """
         return self.size > 0 and self.headroom < self.claimed + reserve_of(self.size)
 

@@ -141,9 +141,9 @@ class PersistentState:
 
 
 def mark_as_copy(directory: Path) -> str:
-    """Create a marker file that keeps any node from starting on this copied directory.
+    """Create a marker file that keeps any node from starting on this data directory.
 
-    Return advice for the operator.
+    Call this when the directory turns out to be a copy of a running node's. Returns advice for the operator.
     """
     marker = directory / COPY_MARKER
     try:

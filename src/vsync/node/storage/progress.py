@@ -59,8 +59,9 @@ def progress_of(sql: sqlite3.Connection, appended: str) -> Progress:
 
 
 def recorded_progress(database: Path) -> Progress | None:
-    """Return the count of commits in the file ``FILE-progress`` beside a database, or None if it is missing or
-    damaged.
+    """Return the count of commits that the file ``FILE-progress`` beside a database has recorded.
+
+    Returns None if that file is missing or damaged.
     """
     try:
         with companion(database, PROGRESS_SUFFIX).open("rb") as file:

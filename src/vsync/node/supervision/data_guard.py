@@ -57,10 +57,10 @@ class DataGuard:
         return ""
 
     def may_promote(self, driver: Driver, waited: bool) -> bool:
-        """Return whether this learner may become a voter, because it has the latest log of each logged service that it
-        runs.
+        """Return whether this learner may become a voter without endangering a logged service.
 
-        ``waited`` says that the wait for those logs has timed out, which allows the promotion anyway.
+        The node needs the latest log of each logged service that it runs. ``waited`` says that the wait for those logs
+        has timed out, which allows the promotion anyway.
         """
         services, me = {}, self._roster.number
         for name in logged_services(self._peers.hello.watermarks):

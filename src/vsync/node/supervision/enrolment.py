@@ -143,8 +143,9 @@ class Enrolment:
             self._handle(lambda: self._machine.first_list_found(cluster, first_list(settings)))
 
     async def _contacts(self) -> tuple[list[str], list[str]]:
-        """Resolve the configured contacts, and return the addresses to ask and the host names that could not be
-        resolved.
+        """Resolve the addresses in the settings at which this node asks for the list of nodes.
+
+        Returns the addresses to ask, and the host names that could not be resolved.
         """
         addresses: list[str] = []
         unknown: list[str] = []

@@ -42,9 +42,7 @@ class NodeSickness:
         self._node, self._peers, self._storage = node, peers, storage
         self._machine = SicknessMachine(Lag(node.patience_seconds, node.settings.lease_seconds, tick_seconds=1))
         self._stays_out = False
-        self._last_causes: dict[
-            str, str
-        ] = {}  # by service: why the local member was sick when the node last had a lease
+        self._last_causes: dict[str, str] = {}  # by service: why the local member was sick, as of the last lease
 
     def tick(self, driver: Driver | None) -> None:
         """Measure the disk, and renew ``announced``. Called once a second. Raises ``StorageError``."""

@@ -46,8 +46,9 @@ def shown_sick(driver: Driver | None, prefix: str) -> list[SickMember]:
 
 
 def announced_sick(peers: Peers, driver: Driver | None) -> list[SickMember]:
-    """Return the sick members that nodes have reported in their last ``Hello``, except those that are in their
-    group.
+    """Return the sick members that the nodes have reported in their last ``Hello``.
+
+    A report is ignored if its node currently has a member in the service's group.
     """
     roster = peers.roster
     hellos = {**peers.last, roster.number: peers.hello}

@@ -26,7 +26,7 @@ Terms:
 - A *system* is one run of the cluster, from a bootstrap or a restart of all nodes until the next. Addresses of sites
   and processes are unique within a system. The *generation* counts these runs.
 - An *attempt* is a node's try at becoming a site. A node that has no system *seeks* one.
-- A *holder* of a logged service is a node that has a copy of its log. A *start* of the service is one run of it.
+- A field ``holders`` lists the nodes that have a copy of a service's log. A *start* of the service is one run of it.
 - A member is *sick* if its disk or its process holds up the other members. A healthy member *vouches* when it confirms
   that it is far ahead of the sick one.
 - A state is saved as *chunks* of any size, and sent as *pieces* of a bounded size.

@@ -230,7 +230,7 @@ Call = (
 
 
 class Former(msgspec.Struct, frozen=True):
-    """The address and the host of an earlier node, whose number has since been given to another node.
+    """The address and the host that a node number had earlier, before the node moved or was replaced.
 
     They apply to the sites with this ``number``, up to and including ``incarnation``.
     """
