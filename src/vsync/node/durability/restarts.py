@@ -24,7 +24,7 @@ from vsync.node.values.eras import clock_of, next_era
 # Why a restart has to wait, in the words that an operator is shown.
 BEHIND: Final = "the group has gone farther than any of these logs"
 SHORT: Final = "the latest log may lack its end, because its file SERVICE.log.sqlite-progress is missing or damaged"
-UNRECORDED: Final = "the watermarks may be lost, and no log shows which nodes of the present list have held the service"
+UNRECORDED: Final = "the watermarks may be lost, and no log shows which of the present nodes have run the service"
 
 Marks = Mapping[str, Mark]
 """How far the log of each waiting member goes, by the address of the member's node."""

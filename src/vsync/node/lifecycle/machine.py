@@ -167,7 +167,7 @@ class LifecycleMachine(LifecycleState):
             return []
         names = ", ".join(map(self.roster.address_of, self.obstructed()))
         self.way.give_way()
-        return self._restart(f"it gives way to {names}, which can serve, and of which it does not reach all")
+        return self._restart(f"it gives way to {names}, because they can serve and it cannot reach all of them")
 
     def site_voted(self, votes: Votes | None) -> list[Effect]:
         """Store the current votes of this node's site. ``votes`` is None if the site has learned of its exclusion."""
