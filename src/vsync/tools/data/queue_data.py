@@ -237,9 +237,10 @@ class Postpone(Struct, array_like=True, gc=False, tag=14):
 
 
 class Demote(Struct, array_like=True, gc=False, tag=15):
-    """An update by which a worker returns its job, which goes behind all ready jobs after ``delay`` seconds.
+    """An update by which a worker returns its job, which becomes ready again after ``delay`` seconds.
 
-    The job's priority drops to the lowest among the ready jobs. The attempt counts as failed only if ``error`` is set.
+    The job goes to the back of the queue, and its priority drops to the lowest among the jobs that are ready now,
+    unless its own is lower. The attempt counts as failed only if ``error`` is set.
     """
 
     ticket: str

@@ -234,9 +234,9 @@ def _check_none_set_aside(sources: list[_Source], accept_loss: bool) -> None:
 def _check_contained(marks: dict[str, Mark], sources: list[_Source], accept_loss: bool) -> None:
     """Raise ``Refused`` if a source may have updates that the log chosen for the restore lacks.
 
-    ``marks`` has the position of the chosen log of each service. That log only seems the most advanced. For example, a
-    service that began again on an empty disk may have restarted more often than its backup, and yet have none of the
-    backup's data.
+    ``marks`` has the position of the chosen log of each service. The log with the greatest position need not contain
+    the other logs. For example, a service that began again on an empty disk may have restarted more often than its
+    backup, and yet have none of the backup's data.
     """
     for source in sources:
         for name, mark in source.marks.items():

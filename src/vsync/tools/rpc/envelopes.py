@@ -25,9 +25,10 @@ ENTRIES: Final = OWN + "entries"
 LOGGED: Final = OWN + "logged"
 """The entry that replies when the member has logged all earlier updates."""
 OLDER, WRITTEN = "older", "written"
-"""Bodies of a ``LOGGED`` request that is answered as soon as the log is written, even if too few members have logs.
+"""Bodies of a ``LOGGED`` request that is answered after the next write, even if too few members have logs.
 
-With ``OLDER``, only the older members answer that early. With ``WRITTEN``, all members do.
+With ``WRITTEN``, all members reply. With ``OLDER``, only the members that are older than the sender reply, and the rest
+send null replies.
 """
 LOGGED_SOON: Final = OWN + "logged soon"
 """In a list of entries, this stands for ``LOGGED`` while ``Recovery`` is being added to a running service."""
