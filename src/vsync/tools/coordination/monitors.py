@@ -1,4 +1,4 @@
-"""Monitors: actions when a site or a process fails, leaves, joins or recovers.
+"""Monitors, which call functions when a site or a process fails, leaves, joins or recovers.
 
 Spec: the views of SiteViews and Groups.
 Paper: Birman and Joseph 1987, section 3.7.

@@ -44,11 +44,12 @@ These terms recur:
 - A *filter* is a function with which an application accepts or rejects requests or replies.
 
 What an update does never depends on a clock, or on who is alive. If each member deleted a key when its own timer ran
-out, a compare-and-set could arrive just before that at a and just after it at b, and the replicas would differ from
+out, a compare-and-set could arrive just before that at A and just after it at B, and the replicas would differ from
 then on. So the oldest member sends the expiry as an update, which is ordered like any other. It names the key's
 revision, so that it does not delete a value that was put meanwhile. What a session held is also released by an update.
 
-A plain read is not linearizable. The member a applies x=1 and shows it to a reader, which then asks b, where the update
-has yet to arrive, and sees x=0. So a linearizable read, after it has read, waits until all members have what it saw.
-With a log, a plain read waits for that too, since the failure of all members could otherwise undo what it has shown.
+A plain read is not linearizable. Suppose that member A applies x=1 and shows it to a reader. The reader then asks B,
+where the update has yet to arrive, and sees x=0. So a linearizable read, after it has read, waits until all members
+have what it saw. With a log, a plain read waits for that too, since the failure of all members could otherwise undo
+what it has shown.
 """

@@ -55,8 +55,9 @@ class Backlog:
 
 
 class Backlogs:
-    """The changes that one replica of a map retains beyond its history for slow watches, in one backlog per key
-    prefix.
+    """The old changes that one replica of a map retains for slow watches.
+
+    These changes have left the map's history. There is one backlog for each key prefix that readers ask for.
     """
 
     def __init__(self) -> None:
@@ -70,7 +71,7 @@ class Backlogs:
         ``dropped`` is the last revision that the map's history has already dropped.
         """
         if revision < dropped and (covering := self.covering(prefix, revision)):
-            covering.note(revision)  # it may be that of a shorter prefix, which nobody else asks for any more
+            covering.note(revision)  # it may be the backlog of a shorter prefix, which nobody asks for any more
         if prefix in self._by_prefix:
             self._by_prefix[prefix].note(revision)
         else:
@@ -85,8 +86,9 @@ class Backlogs:
         return next((backlog for backlog in self._matching(prefix) if backlog.start <= revision), None)
 
     def offer(self, row: Row) -> None:
-        """Add a change that the map's history is dropping to the backlog of each prefix whose readers may still need
-        it.
+        """Retain a change that the map's history is dropping, if a reader may still need it.
+
+        The change is added to the backlog of each prefix that matches its key.
         """
         if not self._by_prefix:
             return

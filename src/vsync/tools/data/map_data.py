@@ -92,7 +92,10 @@ class Reap(Struct, array_like=True, tag=2):
 
 
 class Trim(Struct, array_like=True, tag=3):
-    """An update that drops changes up to ``revision`` from the map's history, as far as the history is too large."""
+    """An update that drops old changes from the map's history, if the history is too large.
+
+    No change after ``revision`` is dropped.
+    """
 
     revision: int
 
@@ -232,11 +235,10 @@ class MapData:
         return not isinstance(change, Put) or change.value is None
 
     def only_renews(self, change: Change) -> bool:
-        """Return whether ``change`` merely renews the ``ttl`` of keys, which is allowed even when a disk is nearly
-        full.
+        """Return whether ``change`` merely renews the ``ttl`` of keys.
 
-        A write is a renewal if the key already has that value and a ``ttl``, and will still have a ``ttl``. The change
-        may also delete keys.
+        Such a change is allowed even when a disk is nearly full. A write is a renewal if the key already has that value
+        and a ``ttl``, and will still have a ``ttl``. The change may also delete keys.
         """
         if not isinstance(change, Put | Transact):
             return False
@@ -250,10 +252,10 @@ class MapData:
         return all(value is None or is_renewal(key, value) for key, value in values.items())
 
     def begin_era(self, era: int) -> None:
-        """Jump to the first revision of a new era, because updates may have been lost and their revisions must not
-        recur.
+        """Jump to the first revision of a new era.
 
-        This also clears the history, so that no watch can continue across the gap.
+        Updates may have been lost before the era, and their revisions must not recur. This also clears the history, so
+        that no watch can continue across the gap.
         """
         self._signals.wake_all(self.revision)
         self.revision = max(self.revision + 1, first_count(era))

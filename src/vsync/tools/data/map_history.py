@@ -52,12 +52,13 @@ class History:
             self._drop_oldest()
 
     def can_trim(self, revision: int) -> bool:
-        """Whether ``trim`` would drop a change."""
+        """Return whether the history is larger than ``OLD_BYTES_MAX``, and has a change up to ``revision`` to drop."""
         return self.size > OLD_BYTES_MAX and self._last - len(self.rows) < revision
 
     def trim(self, revision: int) -> None:
-        """Drop the oldest changes, up to ``revision`` at most, until the history is no larger than
-        ``OLD_BYTES_MAX``.
+        """Drop the oldest changes until the history is no larger than ``OLD_BYTES_MAX``.
+
+        No change after ``revision`` is dropped.
         """
         while self.can_trim(revision):
             self._drop_oldest()

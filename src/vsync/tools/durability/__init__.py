@@ -14,8 +14,8 @@ These terms recur:
 
 - A ``Mark`` is the position of a log or a replica: how often the service has started, the view, and the number of
   updates.
-- The *holders* are the nodes that have a copy of the service's log. Quorums are counted among them.
-- A view is *covered* when it includes at least half of the holders, all its members have logged it, and the service's
+- In the code, ``holders`` names the nodes that have a copy of the service's log. Quorums are counted among them.
+- A view is *covered* when it includes at least half of those nodes, all its members have logged it, and the service's
   watermark has been raised to it. Updates are acknowledged only in a covered view.
 - A checkpoint is *staged* while it is being written beside the log that it will replace. It consists of *chunks*.
 - A member is *sick* if its disk is slow or full, if it hangs, or if it is *flapping* (restarting again and again). It

@@ -156,8 +156,9 @@ class BackupSource:
         return mark.updates
 
     def _check_room(self, file: IO[bytes]) -> None:
-        """Raise ``Refused`` if the backup's temporary ``file`` is about to fill the disk, which would make the member
-        fail.
+        """Raise ``Refused`` if the backup's temporary ``file`` is about to fill the disk.
+
+        A full disk would make the member fail, so the backup fails first.
         """
         self._space.note_backup(file, size := file.tell())
         if not sampled("backup has room", lambda: has_room_to_stage(*disk_space(self.directory), size), True):

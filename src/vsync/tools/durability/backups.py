@@ -219,7 +219,9 @@ async def _copy_service(node: Node, caller: Caller, name: str, credentials: str,
 async def _copy_from(caller: Caller, name: str, member: Address, credentials: str, file: IO[bytes]) -> int:
     watch = await caller.watches.of(name)
     if credentials:
-        with contextlib.suppress(CallFailed):  # only a service with check_joins exchanges them for those of its group
+        # A service with ``check_joins`` exchanges our credentials for its group's. At any other service, this call
+        # fails.
+        with contextlib.suppress(CallFailed):
             credentials = (await caller.ask(watch, ADMIT, credentials, "cbcast", 1, str))[0].body
 
     async def ask(entry: str, order: Order, returns: type[T]) -> T:

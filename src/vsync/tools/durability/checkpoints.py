@@ -158,8 +158,9 @@ class Checkpoints:
     # -- Checkpoints ----------------------------------------------------------------------------
 
     async def keep_compacting(self) -> None:
-        """Prepare the member's first write to its log, and then replace the log with a checkpoint whenever one is
-        due.
+        """Replace the member's log with a checkpoint whenever one is due, until this task is cancelled.
+
+        Before that, prepare the member's first write to its log.
         """
         await self._member.until_even_if_away(lambda: self._member.is_logged)
         async with in_background(self.space.keep_watching):

@@ -66,8 +66,9 @@ class MachineDriver:
             contextvars.Context().run(self._node._step_recorder.record_step, step)
 
     async def carry_out(self, effects: Iterable[Effect], process: Process, holders: Iterable[str] = ()) -> None:
-        """Carry out the effects of an action of the state machine, one after another: raise watermarks and record
-        steps.
+        """Raise the watermarks and record the steps that the state machine asks for in ``effects``.
+
+        Each effect begins only when the previous effect is complete.
 
         ``holders`` are the nodes that have a copy of the log. They are stored with the watermark of a view, so that an
         operator can see whether enough of them are up to date.

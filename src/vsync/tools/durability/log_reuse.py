@@ -53,8 +53,9 @@ Page = tuple[Tail, bool]
 
 
 class Continuation(NamedTuple):
-    """The edit that brings a joiner's old log up to the group's state: drop the last ``cut`` changes, add
-    ``changes``.
+    """An edit that brings a joiner's old log up to the group's state.
+
+    The edit drops the log's last ``cut`` changes, and then appends ``changes``.
     """
 
     cut: int
@@ -132,17 +133,18 @@ class LogReuse:
         member.add_entry(FETCH, Entry(handler=self._asked, body=tuple[Address, int]), None)
 
     async def is_superseded(self, log: Mark) -> bool:
-        """Return whether this member may delete its old log, because a quorum has logged a view after the position
-        ``log``.
+        """Return whether this member may delete its old log, whose position is ``log``.
+
+        The log may be deleted if a quorum has logged a later view.
         """
         watermark = await self._member.process.raise_watermark(VIEW + self._member.name, 0)
         return is_superseded(log, self._mark(), watermark.value)
 
     async def plan(self, log: Summary, joined_at: int) -> Continuation | None:
-        """Return the edit that brings this member's old log up to the group's state, or None if the log cannot be
-        reused.
+        """Return the edit that brings this member's old log up to the group's state.
 
-        ``joined_at`` is the number of updates that the group had applied when this member joined.
+        Return None if the log cannot be reused. ``joined_at`` is the number of updates that the group had applied when
+        this member joined.
         """
         member, group = self._member, self._mark()
         # An item that the member no longer has was discarded, and would come back with the next restart.
@@ -194,7 +196,8 @@ class LogReuse:
                     member.watch, FETCH, (oldest, first), "cbcast", 1, Page, among=[oldest]
                 )
                 page, is_of_source = replies[0].body
-                # Until that member has logged the join of this one, its file may even be the log with which it came.
+                # Until the oldest member has logged this member's join, its file may still be its old log, from before
+                # it joined.
                 has_join = member.service.node.address in page.mark.nodes and page.mark.updates >= end
                 if page.mark.starts == starts and has_join:
                     return page, is_of_source

@@ -317,7 +317,7 @@ def _set_position(path: Path, name: str, mark: Mark, watermarks: dict[str, int])
     ``mark`` is the log's present position, and ``name`` is the name of the service.
     """
     known = Known(view=watermarks.get(VIEW + name, 0), starts=watermarks.get(STARTS + name, 0))
-    # The data stays as it is, even if the mark gets a new start. So the tools that were pending still are.
+    # The data stays as it is, even if the position counts one more start. So the pending tools stay pending.
     mark = replace(restored(mark, known, "a restore"), content=mark.content)
     with contextlib.closing(LogFile(path)) as file:
         file.mark()

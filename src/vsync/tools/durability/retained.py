@@ -40,17 +40,17 @@ class RetainedItems:
         member.hooks.on_era.append(self._begin_era)
 
     def keep(self, name: str, chunks: list[bytes], changes: list[bytes]) -> None:
-        """Preserve the stored data of an item that this member's program does not define, so that checkpoints include
-        it.
+        """Preserve the stored data of an item that this member's program does not define.
+
+        Later checkpoints include the item unchanged.
         """
         self._items[name] = chunks = _with_changes(chunks, changes)
         self._member.states.logged[retained_name(name)] = _Unread(self._member, name, chunks)
 
     def keep_while_pending(self, name: str, chunks: list[bytes], changes: list[bytes]) -> None:
-        """Preserve the stored data of an item that this member's program defines, but that other members may still
-        lack.
+        """Preserve the stored data of an item until all members have a tool for the item.
 
-        Joiners get this copy until all members have the item's tool.
+        This member has the tool, and has loaded the item. The preserved data is what joiners get meanwhile.
         """
         self._items[name] = _with_changes(chunks, changes)
 

@@ -23,8 +23,9 @@ from vsync.types import Address
 
 
 class WaitingClients:
-    """Holds back the first requests of clients whose nodes keep crashing, until those nodes have stayed up for a
-    while.
+    """Holds back the first request of each client whose node keeps crashing.
+
+    The request is answered when the node has stayed up for a while.
     """
 
     def __init__(self, member: MemberInterface, machine: SicknessMachine) -> None:
@@ -52,19 +53,19 @@ class WaitingClients:
                     request.reply(self._member.rollout.usable_entries())
 
     def _must_wait(self, node: str) -> bool:
-        """Return whether the clients at ``node`` must wait, because the node keeps crashing and has only just
-        restarted.
+        """Return whether the clients at ``node`` must wait before they may call the service.
 
-        The uptime of the node is what counts. So the clients at a daemon that stays up need not wait, however often the
-        member's process crashes there.
+        They must wait if the node keeps crashing, and has only just restarted. The uptime of the node is what counts.
+        So the clients at a daemon that stays up need not wait, however often the member's process crashes there.
         """
         now = asyncio.get_running_loop().time()
         record, (_, since) = self._machine.record_of(now, node), self._up_since[node]
         return record.is_out and record.cause == "flapping" and now - since < record.probation_seconds
 
     def note_renewal(self, sender: Address) -> None:
-        """Stop delaying the clients at the node of ``sender``, whose renewal of a session shows that it has not
-        crashed.
+        """Stop delaying the clients at the node of ``sender``.
+
+        ``sender`` has renewed a session, which shows that its program has not crashed.
         """
         self._up_since[self._member.service.node.address_of(sender)] = sender.incarnation, -math.inf
 

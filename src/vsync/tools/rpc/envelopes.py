@@ -65,7 +65,10 @@ Envelope = Ask | Answer | Hang
 
 
 def is_envelope(body: bytes) -> bool:
-    """Return whether an encoded body looks like a message of the tools: an array whose tag begins with "vsync." """
+    """Return whether an encoded body looks like a message of the tools.
+
+    Such a message is an array whose tag begins with ``vsync.``.
+    """
     return body[0] >> 4 == 9 and body.startswith(b"vsync.", 2)
 
 

@@ -134,9 +134,9 @@ class GroupWatches:
         return watch
 
     def notify(self, notice: calls.Notice) -> None:
-        """Update the watch of a group from a notice of the site, such as a join or a failure.
+        """Update what this process knows of a group from a notice of its site, such as a join or a failure.
 
-        Ignore unrelated notices.
+        A notice that is not about a watched group is ignored.
         """
         match notice:
             case calls.Done(id, address, members) if watch := self._by_monitor.get(id):

@@ -137,8 +137,9 @@ class Request(Generic[T]):
     def _decline(self) -> None:
         """Notify the caller, and any members that stand by, that this member will never begin the request.
 
-        The caller counts this member as one that has left. A null reply would not do: if the members divide the work by
-        rank, it would hide that this member's share is missing.
+        A plain null reply would not do: if the members divide the work by rank, it would hide that this member's share
+        is missing. So the answer passes the request on to ``NOBODY``, an address that is no member. The caller then
+        counts this member as having left.
 
         Spec: CoordinatorCohort!Decline.
         """
