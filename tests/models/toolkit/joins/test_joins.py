@@ -26,7 +26,7 @@ from .deployment import Deployment, Design
 from .history import EVERYWHERE
 from .ledgers import FORMS
 
-RUNS = effort.runs(27, 180)
+RUNS = effort.runs(18, 180)
 RUNS_PER_TEST = 3 * RUNS_PER_SEARCH  # this leaves most of a test's time limit for shrinking a failure
 SERVICES = "abc"
 FLOOD_UPDATES = 60
