@@ -4,7 +4,7 @@ It can check two kinds of models:
 
 - *bounded*: no run up to a given length violates the invariant;
 - *inductive*: the invariant holds initially, every step preserves it, and it implies the desired property. Then the
-  property holds in runs of any length, for these constants. Each of the three is a separate run.
+  property holds in runs of any length, for these constants. Each of these three claims needs a run of its own.
 
 Apalache is not a dependency. `VSYNC_APALACHE` may name its executable or jar; otherwise `apalache-mc` must be on the
 PATH. If it is missing, EngineMissing says what to do.
@@ -212,8 +212,8 @@ def _run(
         numbered = (output / COUNTEREXAMPLE.replace("1", str(number)) for number in itertools.count(2))
         further = tuple(path.read_bytes() for path in itertools.takewhile(Path.is_file, numbered))
     if runs_end:
-        # Apalache gives the same outcome if there is no initial state. A check of length 0 raises an error in that
-        # case.
+        # Apalache also reports that all runs end early if there is no initial state at all. To rule that out, we repeat
+        # the check with length 0, which raises an error for a model without an initial state.
         first = question._replace(length=0)
         _run(command, given, first, constants=constants, step=step, timeout_seconds=timeout_seconds)
     return ApalacheResult(

@@ -34,9 +34,7 @@ class NoFirstState(InputError):
 
 
 def with_formula(content: bytes, formula: str) -> bytes:
-    """Adds the name of the violated formula to the `#meta` object of a counterexample in ITF, and returns the new
-    JSON.
-    """
+    """Returns a counterexample in Apalache's JSON format, with the violated formula's name added to its `#meta`."""
     trace = json.loads(content)
     meta = trace.pop("#meta", None)
     meta = {**(meta if isinstance(meta, dict) else {}), VIOLATES: formula}

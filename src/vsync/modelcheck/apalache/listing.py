@@ -71,7 +71,7 @@ def listed_models(path: Path) -> tuple[SymbolicModel, ...] | None:
 
 
 def listing_of(path: Path, models: Sequence[SymbolicModel]) -> bytes:
-    """Returns the content of the cache `listing.json` for the proofs' `models`. `path` is that of `apalache.toml`."""
+    """Returns the content of the cache `listing.json` for the proofs' `models`. `path` locates `apalache.toml`."""
     copied = [name for name in _Listed.__struct_fields__ if name != "known_digest"]
     listed = (_Listed(**{name: getattr(each, name) for name in copied}, known_digest=each.digest()) for each in models)
     listing = _Listing(made_from=_made_from(path), models=tuple(listed))

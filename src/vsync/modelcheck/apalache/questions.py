@@ -76,10 +76,11 @@ def _is_about_a_step(name: str, modules: Mapping[str, Module]) -> bool:
 
 
 def start_questions_of(table: Mapping[str, Any]) -> tuple[Question, ...]:
-    """Returns the runs of Apalache which show that the formula `start` of an inductive model covers all reachable
-    states.
+    """Returns the runs of Apalache which show that a model's induction covers all reachable states.
 
-    There are none if the model is bounded, is expected to be violated, or uses the invariant itself as `start`.
+    The inductive step begins from the states that satisfy the formula `start`, so these runs check that `start` always
+    holds. There are no such runs if the model is bounded, is expected to be violated, or uses the invariant itself as
+    `start`.
     """
     if table["kind"] != "inductive" or table["verdict"] != "holds" or table["start"] == table["invariant"]:
         return ()

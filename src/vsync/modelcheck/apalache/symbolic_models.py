@@ -135,10 +135,9 @@ class SymbolicModel:
         return self.input().digest(self.constants, self.next, [tuple(each) for each in self.all_questions], self.fails)
 
     def confirmed_by(self) -> str | None:
-        """Returns the version of Apalache that is recorded to have given the expected verdict on the model as it is
-        now.
+        """Returns the version of Apalache that has confirmed this model's expected verdict.
 
-        Returns None if no verdict is recorded, or if the model has changed since it was recorded.
+        Returns None if no verdict is recorded, or if the model or its expected verdict has changed since.
         """
         recorded = self.recorded
         current = recorded is not None and (recorded.verdict, recorded.digest) == (self.verdict, self.digest())
@@ -219,7 +218,7 @@ def recorded_in(table: Mapping[str, Any]) -> Recorded | None:
 def record_verdict(result: SymbolicResult, path: Path) -> bool:
     """Stores Apalache's verdict on a model if it is the expected one. Returns whether the stored entry has changed.
 
-    `path` is that of the model's `apalache.toml`. The entry goes into `results.toml`, or else into the model's table.
+    `path` locates the model's `apalache.toml`. The entry goes into `results.toml`, or else into the model's table.
     """
     version = result.answers[-1].version if result.as_expected else None
     if version is None or result.digest is None:
@@ -391,16 +390,18 @@ def _never_enabled(result: SymbolicResult) -> tuple[str, ...]:
 
 
 def planted_found(answer: ApalacheResult) -> dict[str, bytes]:
-    """Returns the counterexamples from a run of Apalache, as ITF text, by the name of the planted bug that each
-    shows.
+    """Returns the counterexample that a run of Apalache has found for each planted bug.
+
+    The keys are the names of the bugs, and the values are in Apalache's JSON format (ITF).
     """
     texts = [text for text in (answer.itf, *answer.further) if text is not None]
     return {str(read_itf(text, name="a counterexample").states[-1].get(PLANTED)): text for text in texts}
 
 
 def _reasons(model: SymbolicModel, last: ApalacheResult) -> tuple[str, ...]:
-    """Returns a tuple with a message if the result of a model's last run of Apalache is unexpected, or else an empty
-    tuple.
+    """Compares the result of a model's last run of Apalache with the expected result.
+
+    Returns a tuple with one message if the results differ, and an empty tuple if they agree.
     """
     actual = "holds" if last.verdict is ApalacheVerdict.HOLDS else f"{last.verdict.value} ({last.question.name})"
     expected = "holds" if model.fails is None else f"violated ({model.fails})"

@@ -144,9 +144,10 @@ def _without_numbers(formula: Formula) -> str:
 def _projected(
     system: Proof, action: Action, hidden: set[str], facts: Callable[..., Sequence[Invariant]] | None
 ) -> Action:
-    """Return a copy of an action without the guards that mention a name in `hidden`, and without the changes to those.
+    """Return a copy of an action from which the relations, functions and constants named in `hidden` are removed.
 
-    `facts`, if given, takes the action's parameters and returns the facts for `Step.therefore`.
+    The copy lacks each guard that mentions a hidden name, and each change to a hidden relation. `facts`, if given,
+    takes the action's parameters and returns the facts for `Step.therefore`.
     """
     sorts = {relation.name: relation.sorts for relation in system.relations}
 
@@ -173,8 +174,9 @@ def _projected(
 
 
 def _completed(system: Proof, s: State) -> State:
-    """Extend the state `s` of a projection to a state of the whole system, with arbitrary values for the other
-    relations.
+    """Extend the state `s` of a projection to a state of the whole system.
+
+    The relations that the projection lacks get arbitrary values.
     """
     return State({relation.name: getattr(s, relation.name, relation.z3) for relation in system.relations})
 

@@ -304,9 +304,10 @@ def is_covered(s: State, v: Term, *others: Term) -> Formula:
 
 @action("Recovery!Remove", "a node is removed, as q, half of the holders that stay, have logged v", v=V, holders=Q, q=Q)
 def remove(s: State, v: Term, holders: Term, q: Term) -> Step:
-    """Remove a node from the cluster, after which `holders` are the remaining nodes with a copy of the log.
+    """Remove a node from the cluster.
 
-    Half of those, the nodes q, must have logged the covered view v. The group need not be running.
+    `holders` are the remaining nodes with a copy of the log. The nodes q must include half of `holders`, and must have
+    logged view v, to which the watermark has been raised. The group need not be running.
 
     Spec: DurabilityDecisions!MayRemove.
     """
@@ -449,16 +450,19 @@ def are_listed(s: State, v: Term, q: Term, holders: Term, listed: Term) -> Formu
     "Recovery!Vouch", "the logs of q vouch for one that ends in v, with these holders", v=V, q=Q, holders=Q, listed=Q
 )
 def vouch(s: State, v: Term, q: Term, holders: Term, listed: Term) -> Step:
-    """Record that the logs of the majority q show a log that ends in view v to be recent enough for a restart.
+    """Record that a log which ends in view v is recent enough to restart the group.
 
-    This check does not need the watermark.
+    The evidence comes from the logs of the majority q, none of which has a later view. So this check does not need the
+    watermark.
     """
     guards = (are_intact, is_farthest, are_majority, are_sure, are_listed)
     return Step(guards=[guard(s, v, q, holders, listed) for guard in guards], changes=[put("vouched", v)])
 
 
 def is_vouched(s: State, w: Term, n: Term, v: Term, *others: Term) -> Formula:
-    """The logs of a majority have shown that view v is recent enough for a restart, and no view was covered since.
+    """The logs of a majority have shown that a log which ends in view v is recent enough for a restart.
+
+    That evidence expires when the watermark is next raised.
 
     Spec: DurabilityDecisions!MayClaim.
     """
@@ -515,7 +519,9 @@ def one_logged(s: State, v: Term, updates: Set) -> Formula:
 
 
 def majority_logged(s: State, v: Term, updates: Set) -> Formula:
-    """A majority of the nodes with a copy of the log has logged `updates` in the covered view v."""
+    """A majority of the nodes with a copy of the log has logged `updates` in view v, and the watermark has reached
+    v.
+    """
     return exists(Q, Q)(
         lambda q, holders: And(
             s.covered(v, holders), majority(q, holders), are_confirmed(s, v, lambda n: among(n, q), updates)

@@ -238,12 +238,10 @@ def _check_arithmetic(question: Question, bound: Effort) -> _Result:
 
 
 def _check_vacuity(proof: Proof, question: Question, bound: Effort) -> _Result:
-    """Answer a question of vacuity, by searching for an example with few elements.
-
-    The verdict is "holds" if one exists.
+    """Check that a proof does not hold merely because nothing can happen, by searching for a small example.
 
     The question is either whether the proof's example run is possible, or whether one action can be taken in a state
-    with at least three processes.
+    with at least three processes. The verdict is "holds" if z3 finds an example.
     """
     found: list[z3.ModelRef | z3.CheckSatResult] = []
     others = len(proof.sorts) - 1

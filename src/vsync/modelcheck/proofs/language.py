@@ -254,8 +254,9 @@ class Action:
         return self.name.rpartition("!")[2]
 
     def arguments(self) -> dict[str, Any]:
-        """Return an arbitrary z3 value for each parameter, by name: a constant for an element, and a relation for a
-        set.
+        """Return an arbitrary z3 value for each parameter, by name.
+
+        An element is represented by a constant, and a set by a relation.
         """
         return {
             name: sort.variable(name)
@@ -309,12 +310,13 @@ class Least:
 
 @attrs.frozen
 class Acyclic:
-    """The claim that a finite directed graph has no cycle.
+    """A formula with which a proof states that a finite directed graph has no cycle.
 
-    The formula says that the set of vertices is empty, or has a vertex without an incoming edge. By the theorem in
-    `Least`, this is true if some strict order contains all edges.
+    The formula says that a set of vertices is empty, or has a vertex without an incoming edge from the set. If this
+    holds for an arbitrary set, the graph has no cycle. By the theorem in `Least`, the formula is true if some strict
+    order contains all edges.
 
-    `among(state, x)` says that x is a vertex. `edge(state, a, b)` says that there is an edge from a to b.
+    `among(state, x)` says that x is in the set. `edge(state, a, b)` says that there is an edge from a to b.
     """
 
     sort: Sort

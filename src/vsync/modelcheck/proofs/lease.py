@@ -1,7 +1,10 @@
 """Proves that no site holds a lease once a view without that site is committed.
 
-This holds for any number of sites and views, any choice of voters, any length of the lease and any bound on the drift
-of clocks. Sites may join and crash. A crashed site may also vote as a *witness*, after its node has restarted.
+This holds for any number of sites and views, any choice of voters and any length of the lease. Sites may join and
+crash. A crashed site may also vote as a *witness*, after its node has restarted.
+
+No clock may run more than `1 + Drift` times as fast as another. `Drift` can be any whole number, but not a fraction. So
+the proof does not cover a promise that allows only for a fractional drift, such as one percent.
 
 The *asker* is the site that requests a lease. A *grantor* answers with a *grant*, and makes a *promise* not to vote for
 the asker's exclusion for some time.

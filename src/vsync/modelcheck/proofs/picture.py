@@ -108,9 +108,7 @@ class _ModelReader:
             self._names[sort.name] = {self._value(e): f"{sort.letter}{i + 1}" for i, e in enumerate(universe)}
 
     def _in_order(self, proof: Proof, sort: Sort, universe: list[Term]) -> list[Term]:
-        """Return the elements in the order of the sort's "before" relation, or unchanged if the sort has no such
-        relation.
-        """
+        """Return the elements of a sort, sorted by its "before" relation if it has one."""
         order = next(
             (r.z3 for r in proof.relations if r.rigid and r.name.endswith("before") and r.sorts == (sort, sort)), None
         )
@@ -122,9 +120,7 @@ class _ModelReader:
         return list(self._names[sort.name].values())
 
     def tuples(self, sorts: Sequence[Sort], holds: Any) -> list[tuple[str, ...]]:
-        """Return the tuples for which the relation `holds` is true, with each element given by its name, such as
-        "p1".
-        """
+        """Return the tuples for which the relation `holds` is true. Each element is given by its name, such as "p1"."""
         return [
             tuple(self._names[sort.name][self._value(e)] for sort, e in zip(sorts, elements, strict=True))
             for elements in itertools.product(*(self._elements[sort.name] for sort in sorts))

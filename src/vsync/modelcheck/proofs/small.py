@@ -59,8 +59,9 @@ class Small:
         return [function.z3(*elements) for elements in tuples]
 
     def only_these(self, constants: Sequence[Term]) -> list[Formula]:
-        """Return formulas which say that the elements of a sort are distinct, and that each constant equals an
-        element.
+        """Return the formulas which restrict a state to the fixed elements.
+
+        They say that the elements of each sort are distinct, and that each of `constants` equals one of the elements.
         """
         different = [z3.Distinct(*each) for each in self.elements.values() if len(each) > 1]
         return different + [z3.Or(*(c == e for e in self.elements[c.sort().name()])) for c in constants]

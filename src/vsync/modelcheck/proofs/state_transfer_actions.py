@@ -108,8 +108,9 @@ def remove(s: State, relation: str, p: Term, goes: Callable[[Term], Formula] | N
 
 
 def stops_waiting(s: State, p: Term) -> list[Change]:
-    """Return the changes by which p discards its data as a joiner: buffered events, possible donors, donor and
-    blocks.
+    """Return the changes by which process p discards the data that it had as a joiner.
+
+    These are its buffered events, its possible donors, its current donor, and the blocks of state that it has received.
     """
     return [remove(s, relation, p) for relation in ("buffered", "sources", "donor", "blocks")]
 
@@ -162,9 +163,9 @@ def hear_view(s: State, p: Term, d: Term, e: Term) -> Step:
 
 
 def not_excluded(s: State, p: Term, e: Term) -> Formula:
-    """The site of p has not been declared failed.
+    """The site of process p has not been declared failed.
 
-    Only such a site can hear of a view that no longer contains p.
+    A site that has been declared failed never hears of a view without p.
 
     Spec: HearsInOrderStep.
     """

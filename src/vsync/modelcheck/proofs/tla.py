@@ -179,8 +179,7 @@ class _Writer:
         return self._part(f"{{{each} \\in {product} : {condition}}}")
 
     def _part(self, text: str) -> str:
-        """Wrap a TLA+ expression in a LET definition if the proof is about a projection, and otherwise return it
-        unchanged.
+        """Return a TLA+ expression, wrapped in a LET definition if the proof is about a projection.
 
         Projections (parts of a larger system) are written for Apalache. Its type checker takes time quadratic in the
         size of a definition, so many small definitions are faster.

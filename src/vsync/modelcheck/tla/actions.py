@@ -47,10 +47,13 @@ def implemented_actions() -> frozenset[str]:
 
 
 class Actions:
-    """Classifies a model's definitions as actions or dispatchers, to decide after which definition a step is named.
+    """Classifies a model's definitions, to decide after which definition a step is named.
 
-    `root` names the module that TLC runs. `constants` is that of the model's `Configuration`, and says which
-    definitions the configuration replaces.
+    An *action* changes variables, while a *dispatcher* such as `Next` only chooses an action, or adds bookkeeping to
+    one.
+
+    `root` names the module that TLC runs. `constants` has the assignments of the model's `Configuration`, which say
+    which definitions are replaced.
     """
 
     def __init__(self, modules: Mapping[str, Module], root: str, constants: Mapping[str, str]) -> None:
@@ -185,10 +188,10 @@ class Actions:
         return self._originals.get(definition, definition)
 
     def dispatches(self, definition: Definition, chosen: Definition) -> bool:
-        """Returns whether a step should be named after the inner action `chosen`, and not after its caller
-        `definition`.
+        """Returns whether a step should be named after the inner action `chosen`.
 
-        That is so if the caller only chooses between actions, or only adds a model's guards or bookkeeping to `chosen`.
+        `definition` is the caller of `chosen`. The inner name is better if the caller only chooses between actions, or
+        only adds a model's guards or bookkeeping to `chosen`.
         """
         definition = self.original(definition)
         assigned = set(_ASSIGNED.findall(definition.body))
@@ -219,20 +222,24 @@ class Actions:
         return not _CONJUNCTION.search(definition.body)
 
     def is_combinator(self, definition: Definition) -> bool:
-        """Returns whether a definition receives an action as an argument, within the formula last passed to
-        `reached`.
+        """Returns whether a definition is a combinator: an operator that receives an action as an argument.
+
+        Only the calls below the formula that was last passed to `reached` count.
         """
         return definition in self._combinators
 
     def delegates(self, definition: Definition) -> bool:
-        """Returns whether a definition's own body assigns no variable of the bundled protocol modules."""
+        """Returns whether a definition leaves all changes of the protocols' variables to the actions that it calls.
+
+        The result is true if the definition's own body assigns no variable of the bundled protocol modules.
+        """
         return not self._protocol_variables.intersection(_ASSIGNED.findall(definition.body))
 
     def is_choice(self, definition: Definition) -> bool:
-        """Returns whether a definition only chooses between several actions, as `Next` does, and assigns no variable
-        itself.
+        """Returns whether a definition only chooses between several actions, as `Next` does.
 
-        A definition also counts if it assigns nothing and uses such a choice.
+        The definition must not assign any variable itself. It may offer the choice directly, or call another definition
+        that offers one.
         """
         definition = self.original(definition)
         below = [each for each in self.used_by(definition) if self.changes(each) and self.original(each) != definition]

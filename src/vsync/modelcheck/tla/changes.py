@@ -76,9 +76,7 @@ def _histories(state: Mapping[str, Any]) -> list[str]:
 
 
 def _is_event(value: Any) -> bool:
-    """Returns whether a value is an event record of VSProperties, or a log entry of VSGroups that wraps such a
-    record.
-    """
+    """Returns whether a value is an event of VSProperties, either bare or wrapped in a log entry of VSGroups."""
     if isinstance(value, Function) and {"entry", "group"} <= value.keys():
         value = value["entry"]
     return isinstance(value, Function) and {"event", "view", "message", "state"} <= value.keys()
@@ -218,10 +216,7 @@ def _sorted(values: frozenset[Any]) -> list[Any]:
 
 
 def _describe_compactly(value: Any) -> str:
-    """Returns a short description of a value.
-
-    A function with the same result everywhere is described as "x for each".
-    """
+    """Returns a short description of a value. A function that maps everything to x becomes "x for each"."""
     if isinstance(value, Function) and len(set(value.values())) == 1 and len(value) > 1:
         return f"{_describe_compactly(next(iter(value.values()))).removesuffix(' for each')} for each"
     return describe(value)

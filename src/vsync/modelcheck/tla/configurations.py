@@ -94,7 +94,7 @@ class Configuration:
     def read_whole(cls, path: Path) -> Self:
         """Reads a user's `.cfg` file.
 
-        Raises InputError if it is missing, or if TLC would silently skip a part of it.
+        Raises InputError if the file is missing, or if TLC would silently skip a part of the file.
         """
         text = text_of(path)
         refuse_ignored_in(text, path)
@@ -119,7 +119,7 @@ class Configuration:
     def checks_deadlock(self) -> bool | None:
         """The value of CHECK_DEADLOCK, or None if that section is missing.
 
-        Raises InputError unless it is TRUE or FALSE.
+        Raises InputError if the value is neither TRUE nor FALSE.
         """
         words = self.sections.get("CHECK_DEADLOCK")
         if words not in (None, ("TRUE",), ("FALSE",)):
@@ -139,10 +139,9 @@ class Configuration:
 
     @property
     def settings(self) -> dict[str, str]:
-        """The constants and sections that determine a model's runs, normalized so that two configurations can be
-        compared.
+        """The constants and sections that determine a model's runs, without the invariants and properties to check.
 
-        The invariants and properties to check are left out.
+        Spaces and the order of names are normalized, so that two configurations can be compared.
         """
         constants = {name: re.sub(r"(?<!\w) | (?!\w)", "", given) for name, given in self.constants.items()}
         others = self.sections.keys() - {"INVARIANTS", "PROPERTIES"}

@@ -81,7 +81,7 @@ def why_too_old(library: Sequence[Path]) -> str:
         return ""
     then = known[release]
     if all(then.get(path.name) == digest_of(path.read_bytes()) for path in differing):
-        return ""  # vsync has not changed these modules since that release, so the author has
+        return ""  # vsync has not changed these modules since that release, so the edits are the author's
     older = f"the copy is of an older release, {release.partition('-')[0]}"
     return f"{older}, and cannot check today's traces. {how_to_renew()}"
 

@@ -24,9 +24,9 @@ PLACEHOLDERS: Final = {
     "Statistics": "ChiSquare",
     "SVG": "SVGElemToString NodeOfRingNetwork NodesOfDirectedMultiGraph",
 }
-"""The operators whose definition is a placeholder, by module.
+"""The library operators whose TLA+ definition is only a placeholder for Java code, by module.
 
-We list them, since nothing in a module identifies them.
+They are those of the CommunityModules. We list them, since nothing in a module identifies them.
 """
 _NEEDS_JAVA: Final = (
     "{name} of the module {module} is written in Java, and its text is only a placeholder. It needs a newer TLC in "

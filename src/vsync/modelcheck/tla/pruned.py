@@ -113,8 +113,9 @@ def definitions_in(text: str) -> dict[str, str]:
 
 
 def _without_theorems(module: Module) -> Module:
-    """Returns a module without its unnamed theorems, which would otherwise make the definitions in them count as
-    used.
+    """Returns a module without its unnamed theorems.
+
+    Otherwise each definition that such a theorem mentions would count as used, and could not be removed.
     """
     text = module.text
     for theorem in reversed(list(UNNAMED_THEOREM.finditer(module.plain))):

@@ -58,9 +58,7 @@ class Sources:
 
     @classmethod
     def beside(cls, file: Path) -> Self:
-        """Returns the `Sources` for a single model that the author has given as a file, starting with the file's
-        folder.
-        """
+        """Returns the `Sources` for a model that the author has given as a file. Its folder is searched first."""
         folder = file.parent.resolve()
         patterns = ("[!.]*/" * depth + "*.tla" for depth in range(1, _DEPTH_MAX + 1))
         return cls._around((folder,), sorted({path.parent for each in patterns for path in folder.glob(each)}))
@@ -108,10 +106,10 @@ class Sources:
         return modules
 
     def _other_versions(self, module: Module, root: Path) -> Iterator[Path]:
-        """Yields the author's files that could be confused with `module`: they have the same name, but a different
-        text.
+        """Yields the author's files that have the same name as `module`, but a different text.
 
-        Files that evidently belong to a different model than `root` are left out.
+        The author may expect such a file to be checked. Files that evidently belong to another model than `root` are
+        left out.
         """
         for other in files_named(module.path.name, (*self.folders, *self.nearby)):
             if read_module(other).text == module.text:
@@ -162,8 +160,9 @@ def _layers() -> list[str]:
 
 
 def _copy_around(folder: Path) -> Path | None:
-    """Returns the top folder of the copy of the specification that contains `folder`, or None if there is no such
-    copy.
+    """Returns the top folder of the copy of the specification that contains `folder`.
+
+    Returns None if `folder` is not part of such a copy.
     """
     usual = glob.glob("*/*.tla", root_dir=spec_directory())
     above = (folder, *folder.parents[:_DEPTH_MAX])

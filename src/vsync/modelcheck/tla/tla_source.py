@@ -88,8 +88,9 @@ class Module:
 
     @cached_property
     def includes(self) -> tuple[str, ...]:
-        """The modules whose definitions this module can use without a prefix, through EXTENDS or an unnamed
-        INSTANCE.
+        """The modules whose definitions this module can use without a prefix.
+
+        These are the modules that it extends, and those of an INSTANCE without a name.
         """
         return (*self.extends, *re.findall(r"^(?:LOCAL\s+)?INSTANCE\s+(\w+)", self.plain, re.MULTILINE))
 

@@ -36,8 +36,9 @@ def installs(s: State, p: Term, g: Term, e: Term) -> Formula:
 
 
 def moves(s: State, p: Term, g: Term, c: Term, f: Term) -> Formula:
-    """Process p has gone directly from the view that group g has in epoch c to its next view, or has left g, in epoch
-    f.
+    """Process p has installed the view that group g has in epoch c, and has moved on from that view in epoch f.
+
+    To move on is to install the next view of g, or to be notified that p has left g.
 
     Spec: Departures.
     """
@@ -73,9 +74,9 @@ def no_view_skipped(s: State) -> Formula:
 def somebody_continues(s: State) -> Formula:
     """For each installed view of a group except the first, some member has installed both that view and the one before.
 
-    A view counts as not the first if somebody has installed a view of the group with a lower number.
+    A view is known not to be the first if somebody has installed a view of the group with a lower number.
 
-    Spec: SomebodyGoesOn. A view is not the first of its group if one with a lower number is installed.
+    Spec: SomebodyGoesOn.
     """
 
     def continues(r: Term, g: Term, c: Term, f: Term, n: Term) -> Formula:
@@ -123,7 +124,10 @@ def virtual_synchrony(s: State) -> Formula:
 
 
 def crashed_in(s: State, q: Term, g: Term, c: Term) -> Formula:
-    """Process q has crashed while it was not leaving group g, and the last view of g that q installed is of epoch c."""
+    """Process q has crashed in group g, and its last installed view of g is the one of epoch c.
+
+    A crash does not count if q was already leaving g.
+    """
     is_last = forall(E)(lambda e: given(earlier(c, e))(Not(s.told(q, g, e))))
     return And(s.failed(q), Not(s.excused(q, g)), installs(s, q, g, c), is_last)
 

@@ -112,9 +112,7 @@ GUARANTEES = (
 
 
 def _when_applying(t: Term, f: Term) -> list[Invariant]:
-    """Return the intermediate facts which show that site t computes the same directory for epoch f as any other
-    site.
-    """
+    """Return the intermediate facts which show that all sites compute the same directory as site t for epoch f."""
     e, own = previous(f), directory(t, f)
 
     def same(what: str, claim: Callable[[State, Term], Formula], *because: str) -> Invariant:

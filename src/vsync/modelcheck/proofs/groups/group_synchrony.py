@@ -77,11 +77,11 @@ def _has_kept(s: State, t: Term, m: Term) -> Formula:
 
 
 def _placed(name: str, act: str, relation: str, has_acted: Callable[[State, Term, Term], Formula]) -> Invariant:
-    """Return the invariant that a process's deliveries, or its multicasts, are ordered by epoch against its view
-    changes.
+    """Return the invariant that a process's log orders its messages and its view changes by epoch.
 
-    `act` is the verb for the invariant's sentence, "delivers" or "multicasts". `has_acted(s, p, m)` says that p has
-    done so with m. `relation` names the relation that records which view changes came before that action.
+    The invariant is about either deliveries or multicasts. `act` is the verb for its sentence, "delivers" or
+    "multicasts". `has_acted(s, p, m)` says that process p has delivered, or multicast, message m. `relation` names the
+    relation that records which view changes came before that delivery or multicast.
     """
     return Invariant(
         name,

@@ -75,10 +75,10 @@ def ranks(s: State, t: Term, f: Term, ahead: Callable[..., Formula] = by_age) ->
 
 
 def numbers(s: State, t: Term, f: Term, differs: Callable[..., Formula] = lambda was, now: Not(was == now)) -> Formula:
-    """In the directory that site t computes for epoch f, a group gets the next view number exactly if its members
-    change.
+    """The directory that site t computes for epoch f has the right view number for each group.
 
-    A planted bug passes another test for a change of membership as `differs`.
+    A group gets the next number if its members change, and otherwise keeps its number. A planted bug passes another
+    test for a change of membership as `differs`.
     """
     old, new = directory(t, previous(f)), directory(t, f)
 

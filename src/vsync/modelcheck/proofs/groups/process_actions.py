@@ -174,8 +174,7 @@ def deliver(s: State, t: Term, m: Term) -> Step:
 
 
 def is_welcome(s: State, p: Term, g: Term, e: Term) -> Formula:
-    """Process p may install the view that group g has in epoch e, because p is not waiting for that membership's
-    welcome.
+    """Process p does not have to wait for a welcome before it installs the view that group g has in epoch e.
 
     Spec: ~ TooEarly.
     """

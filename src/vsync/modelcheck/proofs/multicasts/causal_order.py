@@ -46,10 +46,10 @@ BASICS = ("ToldInOrder", "EpochsInOrder", "SentInView", "DeliveredInView", "Mess
 
 
 def _with_causes(s: State, m: Term, x: Term, present: Formula) -> Formula:
-    """If x is a cause of message m in the same epoch, then x accompanies m, or does not need to.
+    """If message x is a cause of message m in the same epoch, then x accompanies m whenever that is necessary.
 
-    `present` is the formula that x accompanies m, for example in the same packet. x need not if it is stable, or if m
-    is no GBCAST and every destination of m is also a destination of x.
+    `present` is the formula that x accompanies m, for example in the same packet. This is unnecessary if x is stable.
+    It is also unnecessary if every destination of m is a destination of x, unless m is a GBCAST.
     """
     return given(cause(s, m, x))(Or(present, stable(s, x), And(Not(s.gbcast(m)), within(s, m, x))))
 

@@ -56,7 +56,9 @@ from vsync.modelcheck.proofs.sorts import P, V
 
 
 def tells_all(s: State, p: Term, e: Term, audience: Callable[[Term], Formula], held: Messages) -> list[Change]:
-    """Return the changes by which p closes epoch e, and sends `audience` the messages `held` that are of the same view.
+    """Return the changes by which process p closes epoch e, and sends its messages to the processes in `audience`.
+
+    `held` is the set of messages that p holds. Only those of the view of epoch e are sent.
 
     Spec: TellAll.
     """
@@ -204,8 +206,9 @@ def in_turn(s: State, p: Term, e: Term, m: Term) -> Formula:
 
 
 def delivers_in_turn(s: State, p: Term, e: Term, order: Callable[[Term, Term], Formula]) -> Change:
-    """Return the change to the delivery order (the relation `first`) when p delivers the GBCASTs of epoch e in
-    `order`.
+    """Return the change which records that process p delivers the GBCASTs of epoch e, in the given `order`.
+
+    The change is to the relation `first`, which has each process's order of delivery.
     """
     return grow(
         "first",

@@ -126,15 +126,16 @@ def exchange(
 def handover(
     things: str, *, made: str, got: str, handed: str, holds: tuple[str, ...], late: tuple[str, ...]
 ) -> list[Invariant]:
-    """Return the invariants which show that each destination has the items of an epoch once all members have settled
-    it.
+    """Return the invariants which show that each destination has all items of a settled epoch.
+
+    An epoch is settled when all members have announced that they have finished exchanging its messages.
 
     `things` names the kind of item, "Messages" or "Numbers". `made`, `got` and `handed` name the relations which say
-    that an item exists, that a process has got it, and that a Close packet has it.
+    that an item exists, that a process has got the item, and that a Close packet has the item.
 
-    `holds` and `late` name invariants that the solver needs. Those in `holds` show that a sender still holds what a
-    destination lacks. Those in `late` show that a destination does not need a Close that arrives after the end of its
-    epoch.
+    `holds` and `late` name invariants that the solver needs. The invariants in `holds` show that a sender still holds
+    what a destination lacks. The invariants in `late` show that a destination does not need a Close that arrives after
+    the end of its epoch.
     """
     what = things.lower()
 

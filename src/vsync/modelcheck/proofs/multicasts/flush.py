@@ -286,8 +286,9 @@ GUARANTEES = (
 
 
 def _forwarding(sentence: str, chosen: Callable[[State, Term, Term], Formula]) -> Action:
-    """Return the action Forward with a planted bug: the Flush packet has only the messages for which `chosen` is
-    true.
+    """Return the action Forward with a planted bug: the Flush packet omits some messages.
+
+    Process p includes message x only if `chosen(s, p, x)` is true. `sentence` describes the bug.
     """
 
     def carried(s: State, p: Term, k: Term) -> Change:

@@ -69,8 +69,9 @@ def learns(s: State, p: Term, copies: Messages, numbers: Messages) -> list[Chang
 
 
 def drops(s: State, p: Term, messages: Messages, numbers: Messages) -> list[Change]:
-    """Return the changes by which p discards `messages`, and forgets the sequence numbers of the ABCASTs in
-    `numbers`.
+    """Return the changes by which process p discards the set `messages`.
+
+    p also forgets the sequence numbers of the ABCASTs in the set `numbers`.
     """
     return [
         become("received", lambda q, x: And(s.received(q, x), Not(And(q == p, messages(x))))),

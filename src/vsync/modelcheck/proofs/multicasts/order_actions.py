@@ -77,7 +77,10 @@ def own(s: State, m: Term, x: Term) -> Formula:
 
 
 def may_begin(s: State, m: Term) -> Formula:
-    """m may be multicast, because it goes only to destinations of each of its sender's ABCASTs that lack a number.
+    """The sender of message m need not wait for the sequence numbers of its earlier ABCASTs before it multicasts m.
+
+    Suppose that such an ABCAST of the same epoch still lacks its number. Every destination of m must then be a
+    destination of that ABCAST.
 
     Spec: MayBegin.
     """

@@ -53,10 +53,10 @@ EXCHANGE, ALIKE = exchange(
 
 
 def _with_numbers(s: State, m: Term, x: Term, present: Formula) -> Formula:
-    """If x is an ABCAST that causes m in the same epoch, then x accompanies m with its number, or does not need to.
+    """If the ABCAST x is a cause of message m in the same epoch, then x and its number accompany m whenever necessary.
 
-    `present` is the formula that x accompanies m with its number. x need not if it is stable, or if every destination
-    of m is also a destination of x.
+    `present` is the formula that x accompanies m with its number. This is unnecessary if x is stable, or if every
+    destination of m is also a destination of x.
 
     Nothing is required if m is a GBCAST, which may be multicast before its sender's ABCASTs have their numbers.
     """

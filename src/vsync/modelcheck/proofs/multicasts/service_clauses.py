@@ -95,7 +95,10 @@ def causal_order(s: State) -> Formula:
 
 
 def causes_kept(s: State) -> Formula:
-    """If a survivor has multicast or delivered a message, no destination leaves a view without a cause from that view.
+    """The causes of a message that a survivor has multicast or delivered are not lost.
+
+    Suppose that process p has multicast or delivered b, that a is a cause of b, and that p survives the view of a. Then
+    no destination of a installs a later view without having delivered a.
 
     Spec: CausesKept.
     """

@@ -58,8 +58,9 @@ def decided_views(s: State) -> State:
         return exists(W)(lambda w: And(s.decided(w), before(view_number(w), k), has_site(w, p)))
 
     def listed(p: Term, k: Term, q: Term) -> Formula:
-        """Site q is in the view with number k that p has installed, or in the decided view k if p has installed
-        none.
+        """Site q is a member of view number k, according to site p.
+
+        If p has installed no view with that number, the view that the sites have decided counts.
         """
         return Or(
             exists(W)(lambda w: And(s.installed(p, w), view_number(w) == k, has_site(w, q))),
