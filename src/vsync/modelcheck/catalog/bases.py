@@ -86,8 +86,8 @@ class Configurations:
     def content(self, name: str, derived: tuple[str, ...] = ()) -> Configuration:
         """Returns the parsed configuration of a model, and generates it from the model's base if necessary.
 
-        `derived` serves to detect a cycle of bases. It names the models whose generation has led to this recursive
-        call.
+        `derived` names the models whose generation has led to this recursive call, so that a cycle of bases is
+        detected.
         """
         if name in derived:
             cycle = " -> ".join((*derived[derived.index(name) :], name))

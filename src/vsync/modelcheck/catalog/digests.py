@@ -140,8 +140,9 @@ class _Part:
 
 
 class _Source:
-    """Some root modules and all the modules that they use, split into definitions so that unused ones can be left
-    out.
+    """The text of some root modules and of all the modules that they use.
+
+    The text is split into definitions, so that a digest can leave out the unused ones.
     """
 
     def __init__(self, roots: Sequence[Path], sources: Sources, library: Sequence[Path]) -> None:
@@ -196,7 +197,7 @@ def _parts_of(module: Module) -> dict[str, _Part]:
         is_assumed = re.search(r"\b(?:ASSUME|ASSUMPTION|AXIOM)\s*$", text[done:begins])
         done = each.start + len(each.body)
         parts[each.name] = _Part(_compact(text[begins:done]), heading=f"{each.module}\n")
-        # The body hides a declaration or the like, on which any model may depend.
+        # Any model may depend on an assumption, or on a declaration that we have mistaken for a part of this body.
         if is_assumed or hides_a_unit(each.body):
             rest += _compact(each.body)
     return parts | {"": _Part(rest + _without_theorems(text[done:]), module.extends)}

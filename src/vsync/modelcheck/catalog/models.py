@@ -96,7 +96,7 @@ class Model:
     Most attributes are the keys of the model's table, which the docstring of this module describes.
 
     Attributes:
-        premises: The situations that the model has to reach, so that its guarantees do not hold vacuously.
+        premises: The situations without which the model's guarantees hold vacuously. See `claimed` and `unclaimed`.
         witnessed: The recorded digest of the version in which the model last reached its premises.
         recorded: The recorded digest of the version in which the model last gave its expected result.
         tlc_cache: Whether to turn on TLC's own cache. It applies only to a TLC other than the bundled one.
@@ -148,11 +148,10 @@ class Model:
     _snapshot: GeneratedConfig | None = attrs.field(default=None, eq=False, repr=False)
 
     def with_snapshot(self) -> "Model":
-        """Returns a copy of the model that has frozen the current text of its `.cfg` file, for one check and its
-        report.
+        """Returns a copy of the model that is not affected by later edits of its `.cfg` file.
 
-        Suppose that the author adds an invariant to the file while TLC runs. The report must not say that this
-        invariant holds.
+        Use the copy for one check and its report. Suppose that the author adds an invariant to the file while TLC runs.
+        The report must not say that this invariant holds.
         """
         if not isinstance(self._config, Path) or self.changed_constants:
             return self
@@ -328,8 +327,9 @@ def refuse_unknown_constants(model: Model, library: Sequence[Path]) -> None:
 
 
 def models_to_verify(models: Sequence[Model]) -> tuple[Model, ...]:
-    """Returns the models from which `vsync verify` chooses: those with `verify = true`, or else all of the quick
-    tier.
+    """Returns the models from which `vsync verify` chooses.
+
+    These are the models with `verify = true`. If there are none, they are all models of the quick tier.
     """
     return tuple(model for model in models if model.verify) or select(models, tier="quick")
 
@@ -351,9 +351,7 @@ _KEYS = TableKeys(
 
 
 class _Catalog:
-    """Builds `Model` objects from some `models.toml` files, and from the bases, modules and results that they refer
-    to.
-    """
+    """Builds `Model` objects from some `models.toml` files, and finds the bases, modules and results that they need."""
 
     def __init__(self, directory: Path, lists: Sequence[Path]) -> None:
         from vsync.modelcheck.catalog.premises import Premises  # a model that is a file starts sooner without it
@@ -508,8 +506,9 @@ def _read_tables(path: Path) -> dict[str, dict[str, Any]]:
 
 
 def _fix(name: str, table: dict[str, Any]) -> tuple[tuple[str, str], ...]:
-    """Returns the key `fix` of a planted bug's table: pairs of a text in the configuration and its bug-free
-    replacement.
+    """Returns the replacements that remove a planted bug from its configuration, from the table's key `fix`.
+
+    Each replacement is a pair of the text with the bug and the correct text.
     """
     fix = tuple(table.get("fix", {}).items())
     if fix and (table["kind"] != "planted bug" or not all(isinstance(right, str) for _, right in fix)):

@@ -6,7 +6,7 @@ Total order holds in any model with one message. So a model counts for a guarant
     guarantees.ExclusionInv = ["Lease"]         # the names of its premises
     premises.Lease = '\E x \in Asker : Holds(x)'  # about a state of the model; with a prime, about a step
 
-The table `default` fills gaps in a module's table. A guarantee `"Module!Name"` applies only to models of `Module`.
+The table `default` fills gaps in a module's table. The key `"M!Name"` applies only if TLC runs the module `M`.
 A premise without a formula is an operator of `HistoryPremises`, and must be true of an element of the set `histories`.
 
 Spec: `spec/checks/premises/`.
@@ -88,8 +88,9 @@ class Premises:
                 )
 
     def refuse_unknown_models(self, models: Collection[str]) -> None:
-        """Raises InputError if `steps.toml` names a model that is not in `models`, since nothing would check its
-        steps.
+        """Raises InputError if `steps.toml` names a model that is not in `models`.
+
+        Nothing would check the steps of such a model.
         """
         for name in self._steps:
             if name not in models:

@@ -231,10 +231,10 @@ def refuse_ignored_constants(model: Model, library: Sequence[Path]) -> None:
 
 
 def refuse_other_text(tlc: TlcResult, modules: Sequence[Module]) -> None:
-    """Raises InputError if TLC may have checked a different text than that of `modules`, which were read before the
-    run.
+    """Raises InputError if TLC may have checked a different text than we expect.
 
-    That happens if a file was edited during the run, or if TLC found a different file with the same name.
+    `modules` were read before the run. TLC's text differs if a file was edited during the run, or if TLC found a
+    different file with the same name.
     """
     parsed = {path.name: path for path in tlc.files}
     for module in modules:
@@ -316,8 +316,9 @@ def _count_differences(model: Model, tlc: TlcResult) -> tuple[str, ...]:
 
 
 def _violation_differences(model: Model, tlc: TlcResult) -> tuple[str, ...]:
-    """Returns a tuple with a message if TLC has not found the violation that a model expects, or else an empty
-    tuple.
+    """Compares TLC's result with the violation that a model expects.
+
+    Returns a tuple with one message if TLC has not found that violation, and otherwise an empty tuple.
     """
     if tlc.verdict is TlcVerdict.HOLDS:
         what = {"planted bug": "the planted bug was not found", "reached": "the case was not reached"}
@@ -404,7 +405,7 @@ class _Runner:
     def run(self, model: Model, workers: int, *, distributed: bool = False) -> ModelResult:
         """Checks one model, and returns its result.
 
-        If TLC fails, the result has the reason. The exception is raised instead if we have stopped TLC on purpose.
+        If TLC fails, the result has the reason. But if we have stopped TLC on purpose, the error is raised.
         """
         self.report(ModelStarted(model=model, workers=workers))
         try:

@@ -88,8 +88,9 @@ class Selection:
         return {module: names for module, names in edits.items() if names}
 
     def in_order(self, models: Iterable[Model]) -> list[Model]:
-        """Sorts models into the order in which to check them: first those that an edit affects, and otherwise by
-        rank.
+        """Sorts models into the order in which to check them.
+
+        The models that an edit affects come first. Within each of the two groups, the ranking decides.
         """
         affected = {model.name for model in self.affected}
         return sorted(self.ranking.in_order(models, self.edits), key=lambda model: model.name not in affected)
@@ -99,6 +100,8 @@ class Selection:
 
         After an edit, these are the best-ranked models that the edit affects. Otherwise they are the best-ranked models
         that check `modules`, together with planted bugs of those modules.
+
+        Without a record of killed mutants, nothing can be ranked, and the result is all of `models_to_verify`.
         """
         marked = models_to_verify(self._known)
         if not self.ranking.record.kills:
@@ -129,11 +132,10 @@ class Selection:
         return self.ranking.in_order(chosen.values(), {**dict.fromkeys(modules, ()), **self.edits})
 
     def before_deferring(self) -> list[Model]:
-        """Returns the models that must pass after an edit, before the other affected models may wait for the next
-        release.
+        """Returns the models that must pass right after an edit, the best first.
 
-        These are the affected models of the quick tier, and those most likely to find a mistake in the edit, the best
-        first.
+        These are the affected models of the quick tier, and the models that are most likely to find a mistake in the
+        edit. The other affected models may then wait for the next release.
 
         If the slow affected models take at most twice the budget of a quick check, all affected models are returned. So
         a second call defers none of the models that the first call has chosen.

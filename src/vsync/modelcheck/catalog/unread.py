@@ -101,8 +101,9 @@ def _is_export(config: Path, models: Sequence[Model]) -> bool:
 
 
 def unused_modules(models: Sequence[Model], directory: Path) -> list[Path]:
-    """Returns the author's new TLA+ modules in a directory that no other module, no model and no `apalache.toml`
-    uses.
+    """Returns the author's new TLA+ modules in a directory that nothing uses.
+
+    A module is in use if another module, one of `models`, or an `apalache.toml` refers to it.
     """
     modules = _files_below(directory, "*.tla")
     used = {name for path in modules for name in read_module(path).uses}

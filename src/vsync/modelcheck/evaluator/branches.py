@@ -76,8 +76,9 @@ class Branches:
         return is_used or bool(is_definition(defined) and defined.getLevel() == STEP_LEVEL)
 
     def places_of(self, action: str) -> set[Lineage]:
-        """Returns the chain of definitions that leads to each use of an action, such as `("Next", "Receive",
-        "Vote")`.
+        """Returns the chain of definitions that leads to each use of an action.
+
+        An example of such a chain is `("Next", "Receive", "Vote")`.
         """
         places = set()
         for path in self._known_uses(action):
@@ -195,10 +196,10 @@ class _Pruning:
         self.opened: dict[Part, list[Part]] = {}
 
     def opens(self, part: Part) -> bool:
-        """Adds a part and its descendants to `opened` as far as necessary, and drops the disjuncts that lack a
-        requested name.
+        """Decides which subformulas of a part must be evaluated piece by piece, and adds these to `opened`.
 
-        Returns whether a single step through the part can supply all the requested names that occur in the part.
+        Disjuncts that lack one of the requested names (the action and its arguments) are dropped. Returns whether a
+        single step through the part can supply all the requested names that occur in the part.
         """
         below = set().union(*map(self._names_in, part.parts))
         is_source = bool(self._sources.get(part, set()) - {_ACTION})

@@ -86,9 +86,9 @@ class Evaluator:
 
     @property
     def is_running(self) -> bool:
-        """Whether the child process can take requests.
+        """Whether the evaluator's process can take requests.
 
-        This is false after a fork, since the child belongs to the parent.
+        This is false in a forked copy of the caller, because only the process that started the evaluator may use it.
         """
         return self._end.alive and os.getpid() == self._owner
 
@@ -147,9 +147,7 @@ class Evaluator:
             raise
 
     def _error_after_exit(self) -> EngineError:
-        """Cleans up after the child process has died, and returns an error that quotes the end of the child's
-        output.
-        """
+        """Cleans up after the child process has died, and returns an error that quotes the child's last output."""
         said = ""
         with suppress(OSError):
             said = (self._scratch / "output").read_text(encoding="utf-8", errors="replace").strip()

@@ -55,8 +55,9 @@ class Constraints:
 
 
 def is_checked(state: State) -> bool:
-    """Returns whether TLC would check the invariants in a state: no earlier state of its run has violated a
-    constraint.
+    """Returns whether TLC would check the invariants in a state.
+
+    TLC would do so unless the run had already violated a constraint before it reached this state.
     """
     return _distance(state) < 2
 
@@ -64,7 +65,7 @@ def is_checked(state: State) -> bool:
 def count_different(states: Iterable[State]) -> int:
     """Returns the number of distinct states.
 
-    A state counts once, even if it occurs within and beyond the constraints.
+    A state counts once, even if one run has reached it within the constraints, and another beyond them.
     """
     return len({each % _SPAN for each in states})
 

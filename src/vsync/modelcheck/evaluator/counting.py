@@ -79,8 +79,9 @@ class Counting:
         self.required = list(dict.fromkeys(self.lineages[part] for part in _innermost(found)))
 
     def shown(self, name: str) -> str:
-        """Returns the name of a definition for display: `Send` for `Left!Send`, unless another definition is also
-        `Send`.
+        """Returns the name under which a definition is displayed.
+
+        `Left!Send` is shortened to `Send`, unless another definition is also called `Send`.
         """
         return name if self._namesakes[plain(name)] > 1 else plain(name)
 
@@ -163,11 +164,11 @@ class Counting:
         return len(set(_innermost(self._found(part, spot)).values())) > (0 if spot.is_top else 1)
 
     def _own_names(self, part: Part, choosing: list[Part], spot: _Spot) -> _Path:
-        r"""Returns the names under which to count an alternative that is a conjunction of actions, such as `Vote /\
-        Tick`.
+        r"""Returns the names under which to count an alternative that is a conjunction of actions.
 
-        We prefer names that the relation uses nowhere else, so that the last name identifies this alternative. The
-        conjuncts in `choosing` are left out, because they are counted by their own alternatives.
+        An example is `Vote /\ Tick`. We prefer names that the relation uses nowhere else, so that the last name
+        identifies this alternative. The conjuncts in `choosing` are left out, because they are counted by their own
+        alternatives.
         """
         names = [_name_of(each) for each in _conjuncts(part) if _name_of(each) and each not in choosing]
         unique = [name for name in names if self._uses[name] == 1]

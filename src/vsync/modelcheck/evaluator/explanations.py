@@ -65,8 +65,9 @@ class Explanation:
     # before it.
 
     def some_of(self, states: Sequence[T]) -> Sequence[T]:
-        """Returns the first `SEARCHED_MAX` of the possible states, and remembers their total number for the
-        explanation.
+        """Returns the first `SEARCHED_MAX` of the possible states, in which to look for a false condition.
+
+        This also stores the total number of states, which the explanation mentions.
         """
         self._states = len(states)
         return states[:SEARCHED_MAX]
@@ -100,9 +101,7 @@ class Explanation:
         self._note(f"{name} {sign} {right.source}", right, terms, entered, passed)
 
     def note_true(self, condition: Formula, state: Any, entered: Sequence[Formula], passed: int) -> None:
-        """Records, as a possible explanation, that an IF or CASE misses the wanted arm because an earlier condition is
-        true.
-        """
+        """Records a possible explanation: an IF or CASE misses the wanted arm, because an earlier condition is true."""
         formula = self._model.expression(condition, state)
         self._note(f"~ ({formula.source})", formula, [], entered, passed)
 
@@ -219,10 +218,9 @@ class Explanation:
 def _paths_to_show(path: _Path) -> list[_Path]:
     """Chooses which formulas to show for a false condition.
 
-    `path` leads through the enclosing formulas to the condition.
-
+    `path` leads through the enclosing formulas to the condition. Each chosen formula is returned as a prefix of `path`.
     If the condition is in a disjunction, we show the whole disjunction, and also the condition itself if it adds
-    detail. Each is returned as a prefix of `path`.
+    detail.
 
     A disjunction of actions is not shown if the failed action has a name, or has passed an earlier condition. That
     action was evidently the intended one.

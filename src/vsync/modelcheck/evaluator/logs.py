@@ -158,12 +158,10 @@ class Logs:
         return None
 
     def end(self) -> Stop | None:
-        """Finishes the current log.
+        """Finishes the current log, and returns None if the log is valid.
 
-        Returns None if the next-state relation confirms every step of some path through it.
-
-        Otherwise each path has a first unconfirmed step (a *doubt*), and the result describes the latest of these
-        steps.
+        The log is valid if the next-state relation confirms every step on at least one of the possible paths. Otherwise
+        each path has a first unconfirmed step (a *doubt*), and the result describes the latest of these steps.
         """
         doubts = [each.doubt for each in self._positions if each.doubt]
         return max(doubts, key=lambda doubt: doubt.index) if len(doubts) == len(self._positions) else None
@@ -189,8 +187,9 @@ class Logs:
         self._positions = list(reached.values())
 
     def _with_unrecorded(self, line: _Line) -> list[_Position]:
-        """Returns the current positions, and all positions that unlogged (`Unrecorded`) steps can reach before the
-        line.
+        """Returns the positions (possible states) from which a line of the log may be taken.
+
+        These are the current positions, and all positions that unlogged (`Unrecorded`) steps can reach from them.
         """
         reached = {each.known_as: each for each in self._positions}
         unrecorded = self._unrecorded and self.model.action([self.model.applied(self._unrecorded, line.record)])
@@ -225,11 +224,9 @@ class Logs:
         return [reached[known_as]]
 
     def _check_against_relation(self, before: Any, after: Any, line: _Line, kind: Hashable) -> Stop | None:
-        """Checks a step against the next-state relation.
+        """Checks a step against the next-state relation, and returns None if the relation allows the step.
 
-        Returns None if the step is allowed, or else a `Stop` that says why not.
-
-        There is also a `Stop` if the relation does not exist or cannot be evaluated.
+        Returns a `Stop` with the reason if the relation forbids the step, does not exist, or cannot be evaluated.
         """
         if self._relation is None:
             return Stop(kind="unknown", index=self._index)
@@ -245,10 +242,10 @@ class Logs:
         return Stop(kind="outside", index=self._index, details=tuple(Explanation(self.model).changes(before, after)))
 
     def _differences(self, line: _Line, before: Any, after: Any) -> list[tuple[str, Any, Any]]:
-        """Compares the variables that a line has recorded with the values that the trace module's `After` gives for a
-        step.
+        """Compares the variables that a line has recorded with the values that the specification expects after a step.
 
-        Returns the name, the expected value and the recorded value of each variable that differs.
+        The expected values come from the trace module's `After`. Returns the name, the expected value and the recorded
+        value of each variable that differs.
         """
         variables = line.variables
         if not variables:

@@ -122,8 +122,9 @@ class Model:
         return Formula(body, context)
 
     def subscript(self, formula: Formula, *, changes: bool) -> Formula:
-        """Returns the formula `v' # v` if `changes` is true, and otherwise `UNCHANGED v`, where v is the given
-        formula.
+        """Returns the TLA+ action which says that an expression v changes, or that v does not change.
+
+        `formula` is v. The result is `v' # v` if `changes` is true, and otherwise `UNCHANGED v`.
         """
         return self.applied(self._subscripts[changes], self.tool.getVal(*formula, False))
 
@@ -233,8 +234,9 @@ class Model:
             raise self._refusal(str(error.getMessage() or error), output.take()) from None
 
     def _refusal(self, message: str, printed: str) -> InputError:
-        """Returns the exception to raise when TLC has failed to load the model, given TLC's error message and its
-        output.
+        """Returns the exception to raise when TLC has failed to load the model.
+
+        `message` is TLC's error message, and `printed` is its output.
         """
         # These take a tenth of a second to import.
         from vsync.modelcheck.tlc.newer_features import advice_on

@@ -60,10 +60,7 @@ class Server:
         self._loaded = Stepper(Model(source, self._scratch, self._output), relation, unrecorded)
 
     def load_logs(self, source: ModelSource, relation: str) -> None:
-        """Loads a trace module, and creates the `Logs` that handles the following calls.
-
-        It replaces any earlier module.
-        """
+        """Loads a trace module in place of any earlier one, and creates the `Logs` that handles the following calls."""
         model = Model(source, self._scratch, self._output, definitions_for(source))
         self._loaded = Logs(model, relation, on_step=self._evaluation_begins)
 

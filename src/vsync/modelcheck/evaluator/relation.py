@@ -138,10 +138,10 @@ class _Choice(_Alternative):
             raise
 
     def _named_fits(self, named: Sequence[Any], elements: Any, before: Any, after: Any) -> bool:
-        """Returns whether one of the values that the log's line names is in the quantifier's set, and makes its body
-        true.
+        """Returns whether a value from the log's line satisfies this quantifier.
 
-        Values of another type than the set's elements are skipped, because TLC is slow to reject them.
+        Such a value must be in the set `elements`, and make the quantifier's body true. Values of another type than the
+        set's elements are skipped, because TLC is slow to reject them.
         """
         with suppress(JException):
             kind = type(next(elements_of(elements), None))

@@ -50,8 +50,9 @@ class Stepper:
     # -- The outline
 
     def lineages(self) -> list[Lineage]:
-        """Returns the actions that a test must cover, each as a chain of definitions such as `("Next", "Receive",
-        "Vote")`.
+        """Returns the actions that a test must cover.
+
+        Each action is given as the chain of definitions that leads to it, such as `("Next", "Receive", "Vote")`.
         """
         return self._branches.counting.required
 
@@ -66,8 +67,9 @@ class Stepper:
         return found
 
     def places_of(self, action: str) -> set[Lineage]:
-        """Returns the chain of definitions that leads to each use of an action, such as `("Next", "Receive",
-        "Vote")`.
+        """Returns the chain of definitions that leads to each use of an action.
+
+        An example of such a chain is `("Next", "Receive", "Vote")`.
         """
         return self._branches.places_of(action)
 
@@ -89,9 +91,7 @@ class Stepper:
         return tuple(sorted(states)), self._first_broken(states)
 
     def step(self, states: States, action: str, arguments: Named) -> Step:
-        """Takes an action with the given arguments from each of the possible states, and returns all that can
-        result.
-        """
+        """Takes an action with the given arguments from each of the possible states, and returns all outcomes."""
         _refuse_too_many_states(states)
         given = dict(arguments)
         branches = self._branches.of(action, frozenset(given), True)
@@ -112,10 +112,10 @@ class Stepper:
         return matching
 
     def offers(self, states: States, action: str, names: tuple[str, ...]) -> tuple[Named, ...]:
-        """Returns the combinations of argument values with which an action is enabled in every one of the states,
-        sorted.
+        """Returns the argument values with which an action is enabled in every one of the states.
 
-        `names` says which of the action's arguments to include.
+        `names` says which of the action's arguments to include. The result has each possible combination of their
+        values, sorted.
         """
         common = self._enabled(states[0], action, names)
         for each in states[1:]:
@@ -152,10 +152,9 @@ class Stepper:
         return explanation.false_conditions()
 
     def why_different(self, states: States, variables: Named, has_stepped: bool) -> list[str]:
-        """Returns lines that explain why none of the states has the values in `variables`, by showing the closest
-        state.
+        """Returns lines that explain why none of the states has the values in `variables`.
 
-        `has_stepped` says whether the text should add "after the step".
+        The lines show how the closest state differs. `has_stepped` says whether the text should add "after the step".
         """
         differences = [self._differences(self._states[each], variables) for each in states]
         return Explanation(self.model).nearest_state(differences, "the code", " after the step" * has_stepped)
@@ -208,9 +207,8 @@ class Stepper:
     def _store_state(self, state: Any, before: State = 0) -> State:
         """Stores one of TLC's states, and returns the number that identifies it.
 
-        `before` is the previous state's number.
-
-        If the state is new, this also checks its invariants, unless the run has already left the constraints.
+        `before` is the number of the previous state. If the state is new, this also checks its invariants, unless the
+        run has already left the constraints.
         """
         known_as = self._constraints.number(state, self._states.get(before), before)
         if known_as not in self._states:
@@ -225,8 +223,9 @@ class Stepper:
         return min((each for each in states if each in self._broken), default=None)
 
     def _differences(self, state: Any, variables: Named) -> list[tuple[str, Any, Any]]:
-        """Returns the name of each variable whose value in a state differs from that in `variables`, with both
-        values.
+        """Compares a state with the values in `variables`.
+
+        Returns the name of each variable that differs, its value in the state, and the given value.
         """
         both = ((name, self._reader(name)(state), self.model.values.of(value)) for name, value in variables)
         return [(name, right, given) for name, right, given in both if not are_equal(right, given)]

@@ -78,9 +78,7 @@ class Way:
 
     @property
     def needs_arguments(self) -> bool:
-        """Whether the path has reached the action's call, and has yet to evaluate the expressions that the call
-        passes.
-        """
+        """Whether the path's next task is to evaluate the expressions that are passed to the action."""
         return self.waiting[0] is self.branch.action and bool(self.branch.computed) and not self.has_arguments
 
 
@@ -108,11 +106,11 @@ class Ways:
         return self._first[branch]
 
     def extend(self, way: Way, decision: tuple[Hashable, ...], parts: Sequence[Part], **changes: Any) -> Way:
-        """Returns the continuation of an evaluation path, in which `parts` replace the first part that remains to be
-        evaluated.
+        """Returns the continuation of an evaluation path after a choice.
 
-        `changes` sets further attributes of the new path. The result is cached in `way.further` under the key
-        `decision`, which identifies the choice that was made. It is not cached if that key contains None.
+        `parts` replace the first part that remains to be evaluated, and `changes` sets further attributes of the new
+        path. `decision` identifies the choice. The result is cached in `way.further` under that key, unless the key
+        contains None.
         """
         further = self._advanced(attrs.evolve(way, waiting=(*parts, *way.waiting[1:]), **changes))
         if None not in decision:
@@ -201,7 +199,7 @@ class Walk:
             self._through_arguments(way)
         elif way.waiting[0] not in way.branch.opened:
             self._through_guard(way)
-        # What follows may be defined only if they hold.
+        # Check the conjuncts so far before the next choice, whose set or condition may be undefined if they are false.
         elif way.conjuncts and not self._model.is_enabled(way.action, self._state):
             self._ends(way, way.conjuncts)
         elif way.waiting[0].kind == "choose":

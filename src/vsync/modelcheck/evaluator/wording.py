@@ -110,10 +110,10 @@ def _both(first: str, one: str, second: str, other: str) -> Iterator[str]:
 
 
 def _with_quotes(text: str) -> Any:
-    """Parses a value in TLC's notation so that its strings keep their quotes, which distinguishes them from model
-    values.
+    """Parses a value in TLC's notation, but leaves the quotes on its strings.
 
-    Strings that are keys of a function lose their quotes, like the field names of a record.
+    The quotes distinguish strings from model values. Strings that are keys of a function lose their quotes, like the
+    field names of a record.
     """
     return read_value(re.sub(rf"({STRING})( :>)?", lambda found: found[0] if found[2] else _quoted(found[1]), text))
 

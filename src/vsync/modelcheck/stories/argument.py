@@ -206,9 +206,7 @@ class FormulaArgument:
             yield f"In the step, {listed(done)}."
 
     def _effect(self, fact: Fact) -> Iterator[str]:
-        """Yields sentences that compare the values that a step gives to a variable with those that the action
-        requires.
-        """
+        """Yields sentences that contrast a variable's wrong values after a step with those that the action requires."""
         for place, wrong, right in self._differences(fact.text, *fact.terms):
             claim = f"`{place}` should then be {right or 'undefined'}, but it is {wrong or 'undefined'}"
             yield self._failure(fact, claim, ())
@@ -233,11 +231,11 @@ class FormulaArgument:
     # -- the parts of a formula
 
     def _introduce_definition(self, fact: Fact, later: Sequence[Fact], rule: str) -> Iterator[str]:
-        """Yields a sentence such as "It requires `Agree(p)`", which introduces a definition within which the formula
-        fails.
+        """Yields a sentence that introduces a definition within which the formula fails.
 
-        The sentence is left out if it would not help the reader. It helps if the definition has a comment, or if the
-        `later` facts mention its parameters. A comment that only repeats `rule` is not quoted again.
+        An example is "It requires `Agree(p)`". The sentence is yielded only if it helps the reader: if the definition
+        has a comment, or if the `later` facts mention its parameters. A comment that only repeats `rule` is not quoted
+        again.
         """
         subject = "Otherwise it" if self._failures else "It"
         demand = f"{subject} requires {'the opposite of ' * fact.truth}`{fact.text}`"
@@ -259,10 +257,9 @@ class FormulaArgument:
             yield f"{demand}{says}"
 
     def _cycle(self, fact: Fact) -> list[str]:
-        """Returns the cycle that makes a formula such as `Acyclic(R)` false, with the first element repeated at the
-        end.
+        """Returns the elements of the cycle that makes a formula such as `Acyclic(R)` false.
 
-        Returns an empty list if the fact is not about such a formula.
+        The first element is repeated at the end. The list is empty if the fact is not about such a formula.
         """
         if fact.truth or not fact.call or not re.search(r"Acyclic|Cycle|Circle", fact.call.name):
             return []
@@ -319,10 +316,10 @@ class FormulaArgument:
         return self._sentence(fact, claim, terms, opening)
 
     def _sentence(self, fact: Fact, claim: str, terms: Sequence[Term], opening: str = "") -> str:
-        """Completes a claim about a subformula into sentences, by adding the values in `terms` and the subformula's
-        comment.
+        """Returns the full sentences for a claim about a subformula.
 
-        `opening` is a prefix such as "However, ".
+        This adds the values in `terms` and the comment on the subformula to `claim`. `opening` is a prefix such as
+        "However, ".
         """
         values = "; ".join(words for term in terms if (words := self._term(term)))
         if self._claim(fact):

@@ -70,8 +70,9 @@ def page_of(
 
 
 def _with_held_back(mechanism: Mechanism, run: Counterexample) -> Mechanism:
-    """Adds to the data for drawing a run which multicasts each process has received, but not yet delivered, at each
-    step.
+    """Returns a copy of the data for drawing a run, which also shows the undelivered multicasts.
+
+    For each step, it lists the multicasts that each process has received, but not yet delivered.
     """
     multicast: set[str] = set()
     delivered: set[tuple[str, str]] = set()
@@ -102,8 +103,9 @@ def _renamed(entry: Entry, names: Names) -> Entry:
 
 
 def mechanism_of(states: Sequence[State], events: Events) -> Mechanism:
-    """Derives from the states of a run the packets, notes and flushes to draw, with one move of the player for each
-    state.
+    """Derives the packets, notes and flushes to draw from the states of a run.
+
+    The result has one `Move` for each state, which is one step of the page's player.
     """
     line = FIRST_LINE + len(events[0])
     mechanism = Mechanism(entries=[*range(FIRST_LINE, line)], moves=[Move(end=len(events[0]))])
@@ -210,8 +212,9 @@ def _notes(before: State, after: State) -> Iterator[Note]:
 
 
 def _reasons(event: Mapping[str, Any], before: State) -> Iterator[str]:
-    """Yields phrases that say why a process could install a view, or deliver an ABCAST, given the state before the
-    event.
+    """Yields phrases that say why a process could install a view, or deliver an ABCAST.
+
+    `before` is the state before that event.
     """
     p = event["process"]
     if event["event"] == "install" and "readies" in before:

@@ -137,8 +137,7 @@ class StepTeller:
         return []
 
     def _asides(self, taken: Taken, before: State, after: State) -> Iterator[str]:
-        """Yields further sentences about a step, from the comments on the definitions that have chosen the step's
-        action.
+        """Yields additional sentences about a step, from the comments on the callers of the step's action.
 
         Only the sentences that begin with "Here," or "Now" are used.
         """
@@ -149,10 +148,10 @@ class StepTeller:
                     yield self._filled(sentence, call.names, before, after)
 
     def _filled(self, sentence: str, names: Mapping[str, str], before: State, after: State) -> str:
-        """Substitutes values into a sentence from a comment: the arguments in `names`, and paths such as
-        `log'[n].view`.
+        """Substitutes values into a sentence from a comment.
 
-        A path with a prime is looked up in the state `after`, and any other path in `before`.
+        The sentence may refer to the arguments in `names`, and to paths such as `log'[n].view`. A path with a prime is
+        looked up in the state `after`, and any other path in `before`.
         """
         words = self.words.for_comment(names)
         for path in set(re.findall(r"`([^` ]+)`", sentence)) - words.keys():
@@ -190,8 +189,9 @@ def _value_at(path: str, names: Mapping[str, str], state: State) -> Any:
 
 
 def _with_pronouns(sentences: Sequence[str], actor: str) -> list[str]:
-    """Replaces the name `actor` at the start of a sentence by "It", if the previous sentence has the same sole
-    subject.
+    """Replaces the name `actor` at the start of a sentence by "It", where the name would be repeated.
+
+    The name is replaced only if `actor` is the sole subject of both this sentence and the previous one.
     """
     subject = re.compile(rf"{re.escape(actor)} (?!and )")
     result = list(sentences[:1])

@@ -44,7 +44,10 @@ _NO_FAIRNESS = (
 _FAIRNESS = re.compile(r"\b[WS]F_|(?<!<)<>(?!>)|~>")
 _ONE_INITIAL_STATE = "Finished computing initial states: 1 distinct state"
 FIRST_VARIABLES_MAX = 80
-"""The most characters for the list of initial values that opens a story, if the initial state has no events."""
+"""The most characters for the list of all initial values, with which a story may open.
+
+The list is used only if the initial state has no events, and no nested values.
+"""
 
 
 @attrs.frozen(kw_only=True)
@@ -110,8 +113,9 @@ def _is_fixed(variable: str, specifying: Collection[Definition]) -> bool:
 
 
 class Counterexample:
-    """The counterexample in a result of TLC, parsed into states, with the multicasts, deliveries and views in each
-    step.
+    """The counterexample in a result of TLC, parsed into its states and the events of each step.
+
+    The events are those that an application sees, such as multicasts, deliveries and views.
     """
 
     def __init__(self, tlc: TlcResult) -> None:

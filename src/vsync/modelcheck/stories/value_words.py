@@ -44,10 +44,10 @@ class ValueWords:
             return " ".join(text.split())
 
     def for_comment(self, names: Mapping[str, str]) -> dict[str, str | list[str]]:
-        """Returns the text to substitute for each name in a comment, and for each field of a name, such as
-        `lease.holder`.
+        """Returns the text to substitute for each name that a comment may use.
 
-        `names` has the value of each name in TLC's notation. A set becomes a list with the text of each element.
+        `names` has the value of each name in TLC's notation. The result also has the fields of records, such as
+        `lease.holder`. A set becomes a list with the text of each element.
         """
         words: dict[str, str | list[str]] = {}
         for name, text in names.items():
@@ -58,8 +58,9 @@ class ValueWords:
         return words
 
     def with_fields(self, name: str, value: Any) -> dict[str, str | list[str]]:
-        """Returns the text to substitute in a comment for `name`, which has this value, and for fields such as
-        `name.id`.
+        """Returns the text to substitute in a comment for one name, whose value is `value`.
+
+        If the value is a record, the result also has an entry for each field, such as `name.id`.
         """
         # A tuple in a field such as a key, or under a one-letter name such as m, is one thing and not a list of things.
         is_one = isinstance(value, tuple) and ("." in name or len(name) == 1 or not value)
