@@ -68,8 +68,9 @@ def with_quoted_assumption(
 
 
 def _advice_on_java_property(text: str) -> str:
-    """Returns advice if a formula or an error message mentions a Java system property, and otherwise an empty
-    string.
+    """Returns advice for a formula or an error message that mentions a Java system property.
+
+    Returns an empty string for any other text.
     """
     asked = _PROPERTY.search(text)
     if asked is None:

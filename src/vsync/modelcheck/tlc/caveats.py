@@ -47,7 +47,7 @@ def with_draws(result: TlcResult, modules: Sequence[Module], configuration: Conf
     `has_draws=True`. A violation or an error is returned unchanged.
     """
     drawing = {name for name in _DRAWING if any(name in module.plain for module in modules)}
-    # A copy of these is random too.
+    # A model's own definition of such a name is not random, unless it is in a copy of one of these standard modules.
     own = [module for module in modules if module.path.stem not in ("TLC", "Randomization")]
     drawing -= {*configuration.replacements, *(name for module in own for name in module.bodies)}
     if not drawing or result.verdict not in (TlcVerdict.HOLDS, TlcVerdict.UNDECIDED):

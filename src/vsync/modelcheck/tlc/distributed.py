@@ -55,9 +55,9 @@ WORKERS_MIN: Final = 2
 _READY, _BEHAVIOUR, _SUCCESS = "@!@!@STARTMSG 7000:", "@!@!@STARTMSG 2121:", "@!@!@STARTMSG 2193:"
 _NULL_POINTER: Final = 'because "this.states" is null'
 _ATTEMPTS: Final = 6
-"""How often a check is tried if TLC fails with a null pointer.
+"""The most attempts at a check in which TLC fails with a null pointer.
 
-On a busy host, one in ten checks of a tiny model does.
+On a busy host, about one in ten checks of a tiny model fails in that way.
 """
 _REPORT_MS: Final = 500
 """How often the server checks whether it is done."""

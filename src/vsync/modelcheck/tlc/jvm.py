@@ -81,9 +81,10 @@ def without_flight_recorder(java: Path) -> tuple[str, ...]:
 
 
 def prepare_start(stop: threading.Event | None = None) -> None:
-    """Builds Java's archive of TLC's classes, which lets later JVMs start faster, if the archive is missing and due.
+    """Builds Java's archive of TLC's classes if it is missing, so that later JVMs start faster.
 
-    That can take seconds, so call this before a time limit begins to run.
+    `startup.cache.is_due` may postpone this to a later command. Building can take seconds, so call this before a time
+    limit begins to run.
     """
     java, jar = find_java(), find_jar()
     prepare_archive(java, jar, java_options(jar, 256, brief=True), stop)

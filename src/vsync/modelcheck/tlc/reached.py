@@ -161,9 +161,7 @@ def reached_in(printed: Sequence[str]) -> Iterator[str]:
 
 
 def without_reports(printed: Sequence[str]) -> list[str]:
-    """Returns the values in `printed` that come from the model itself, and not from vsync's reports of reached
-    cases.
-    """
+    """Returns the values in `printed` that the model itself has printed, without vsync's reports of reached cases."""
     return [value for value in printed if not value.strip('"').startswith(_PREFIX)]
 
 

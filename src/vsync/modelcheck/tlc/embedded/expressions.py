@@ -31,9 +31,7 @@ _SIMPLE_VALUES: Final = ("ModelValue", "IntValue", "StringValue")
 
 
 def is_a(thing: Any, *classes: str) -> bool:
-    """Returns whether the Java object `thing` belongs to one of the `classes`, which are named without their
-    packages.
-    """
+    """Returns whether the Java object `thing` is of one of the `classes`, which are named without a package."""
     return type(thing).__name__.rpartition(".")[2] in classes
 
 
@@ -133,10 +131,7 @@ class Expression:
 
     @cached_property
     def operator(self) -> str:
-        """The name of the expression's outermost operator, as the parser calls it.
-
-        It is empty for a literal or a LET.
-        """
+        """The name of the expression's outermost operator, as the parser calls it, or "" for a literal or a LET."""
         return str(self.node.getOperator().getName()) if is_a(self.node, "OpApplNode") else ""
 
     @cached_property
@@ -192,8 +187,9 @@ class Expression:
 
     @property
     def original(self) -> Any:
-        """The definition that the expression applies, as written in its own module, and not as copied by an
-        INSTANCE.
+        """The definition that the expression applies, as it is written in its own module.
+
+        `definition` may instead be the copy that an INSTANCE has made.
         """
         definition = self.definition
         while definition is not None and not definition.getSource().equals(definition):

@@ -116,8 +116,9 @@ class Search:
         return self.names.differing, self.names.broken
 
     def through(self, parts: Sequence[Expression], way: Way, path: tuple[Expression, ...]) -> Iterator[Way]:
-        """Evaluates the conjuncts `parts` in order, and yields each continuation of the path `way` that makes all
-        true.
+        """Evaluates the conjuncts `parts` in order, as the next parts of the evaluation path `way`.
+
+        Yields each continuation of the path that makes all conjuncts true.
         """
         if not parts:
             yield way

@@ -4,8 +4,8 @@ from typing import Final
 
 # TLC's set of fingerprints is a UnicastRemoteObject, for the sake of the distributed mode. The constructor of that
 # class offers the object for remote calls, on a TCP port of every network interface. So any model opened a port,
-# through which others could add fingerprints, and thereby hide states from the search. Its superclass offers
-# nothing.
+# through which others could add fingerprints, and thereby hide states from the search. The set now extends
+# RemoteServer, the superclass of UnicastRemoteObject, which opens no port.
 NO_PORT: Final = """
 class FPSet(RemoteServer):
     pass

@@ -16,12 +16,15 @@ from pathlib import Path
 from typing import Final
 
 FILES_MAX: Final = 8
-"""How many files the cache retains, the most recently used first.
+"""The most files that the cache retains. The least recently used files are removed first.
 
-An archive has about 20 MB, other files under 1 MB.
+An archive has about 20 MB, and each other file less than 1 MB.
 """
 RETRY_SECONDS: Final = 120
-"""How long other commands refrain from building an entry after one command has begun, which may get interrupted."""
+"""How long other commands refrain from building an entry, after one command has begun to build it.
+
+They try again after this time, because the first command may have been interrupted.
+"""
 _CHECKSUM_BYTES: Final = 4
 _CHUNK_BYTES: Final = 256 * 1024
 
