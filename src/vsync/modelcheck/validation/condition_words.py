@@ -85,8 +85,10 @@ class ConditionTeller:
     names_sender: bool = False
 
     def missing_packet(self, obstacle: Obstacle) -> MissingPacket | None:
-        """Returns the packet that is missing if `obstacle` says that the step's packet is not in its channel, else
-        None.
+        """Returns the missing packet, if the false condition `obstacle` says that the step's packet is not in its
+        channel.
+
+        Returns None for any other condition.
         """
         return _missing_packet(obstacle, self.values, names_sender=self.names_sender)
 
@@ -142,9 +144,7 @@ class ConditionTeller:
         return f"{subject} is wrong afterwards: {contrast(recorded, specified)}."
 
     def _change(self, variables: Sequence[Obstacle]) -> Iterator[str]:
-        """Yields a hint if the step changes the differing `variables` only in the trace, or only in the
-        specification.
-        """
+        """Yields a hint if only one side, the trace or the specification, has changed the differing `variables`."""
 
         def is_unchanged_in(side: int) -> bool:
             pairs = [(each.before, each.sides[side].value) for each in variables]
@@ -177,8 +177,9 @@ class ConditionTeller:
         return ""
 
     def _demand(self, obstacle: Obstacle) -> tuple[str, list[str]]:
-        """Returns the English for what a false condition demands, and clauses that give the values which make it
-        false.
+        """Describes a false condition in English.
+
+        Returns a phrase for what the condition demands, and clauses with the values that make the condition false.
         """
         operator, operands = obstacle.operator, obstacle.operands
         others = (term for term in obstacle.terms if term not in operands and term.text not in obstacle.names)
@@ -218,7 +219,7 @@ class ConditionTeller:
     def _should_show_value(self, term: Term, obstacle: Obstacle) -> bool:
         """Returns whether a sentence should show the value of the operand `term` instead of its text.
 
-        That is so if the text consists only of parameters, and the value is short and is not a bare number.
+        The value is shown if the text consists only of parameters. The value must also be short, and not a bare number.
         """
         words = self.values.words(term.value, term.text)
         is_of_names = all(part in obstacle.names or part.partition(".")[0] in obstacle.names for part in _parts(term))

@@ -32,9 +32,9 @@ READS: Final = ("read", "get")
 
 OPERATIONS_MAX: Final = 5000
 KEY_OPERATIONS_MAX: Final = 300
-"""The most operations on one key.
+"""The most operations on one key that TLC checks.
 
-Each state of `Store` has all calls so far, so TLC's time grows more than linearly.
+Each state of `Store` has all calls so far, so TLC's time grows faster than the number of operations.
 """
 CONCURRENT_MAX: Final = 8
 """The most successful updates of one key that may overlap in time. Each of them multiplies the number of states."""

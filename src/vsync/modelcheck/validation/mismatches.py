@@ -143,7 +143,7 @@ def _released(steps: Steps, index: int, state: Mapping[str, Value]) -> list[tupl
 def _is_owed(event: Value, state: Mapping[str, Value]) -> bool:
     """Returns whether a node must pass `event` on to its process.
 
-    That is so unless the event belongs to a group that the process does not follow.
+    The node may drop the event only if it belongs to a group that the process does not follow.
 
     Spec: TraceContents!IsOwed.
     """

@@ -65,8 +65,9 @@ class Parts:
         return len({event.line for sequence in self.sequences for event in sequence})
 
     def together(self, verdicts: Iterable[CheckResult | TlcCheckResult]) -> TlcCheckResult:
-        """Combines the verdicts on the individual sequences into one verdict on the trace, without excluded
-        guarantees.
+        """Combines the verdicts on the individual sequences into one verdict on the trace.
+
+        Violations of the excluded guarantees are ignored.
         """
         verdicts = [*verdicts]
         broken = sorted((item for each in verdicts for item in each.first_events.items()), reverse=True)
@@ -126,7 +127,8 @@ def _whole(checked: FileCheck, lines: int | None) -> Parts:
 def _ending(checked: FileCheck, *, is_cut: bool) -> Ending:
     """Returns what is known about the ends of the logs.
 
-    With `is_cut`, only a beginning is checked, which is incomplete.
+    `is_cut` says that only the beginning of the trace is checked. The logs then count as incomplete, even if the whole
+    logs are complete.
     """
     ending = checked.normalized.ending
     return attrs.evolve(ending, complete=False) if is_cut else ending

@@ -207,7 +207,7 @@ def _recorded_traces(pieces: Sequence[Piece]) -> str:
 def _set(numbers: Sequence[int]) -> str:
     """Returns ascending `numbers` as a TLA+ set.
 
-    If possible that is an interval, over which TLC's functions are faster.
+    Consecutive numbers are written as an interval, because TLC is faster with functions over an interval.
     """
     if numbers and numbers[-1] - numbers[0] + 1 == len(numbers):
         return f"{numbers[0]}..{numbers[-1]}"

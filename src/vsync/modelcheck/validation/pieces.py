@@ -72,8 +72,9 @@ class Replayer:
             self._explain(batch)
 
     def rejected_pieces(self, parts: Sequence[Recorded]) -> Iterator[Piece]:
-        """Replays each of the `parts` piece by piece, and yields the piece at which TLC rejects a part, if there is
-        one.
+        """Replays each of the `parts` piece by piece, and yields the first rejected piece of each part.
+
+        Nothing is yielded for a part that TLC accepts.
         """
         for batch in self.batches([self._first_piece(part) for part in parts]):
             while batch:
@@ -142,8 +143,9 @@ class Replayer:
         return result.printed
 
     def _explain(self, batch: Sequence[Piece]) -> None:
-        """Replays rejected pieces again with more output, and stores the rejected line and the reason in their
-        parts.
+        """Finds the rejected line of each piece, by replaying the pieces with more output.
+
+        The line and the reason are stored in the `Recorded` to which the piece belongs.
         """
         if self.jvm is not None:
             self.jvm.close()  # so that two JVMs do not take memory at once

@@ -131,8 +131,9 @@ class ProtocolResult:
         return [headline, *(self.rejection.lines(place) if self.rejection else [f"{self.module}: {self.reason}"])]
 
     def up_to_rejection(self) -> ProtocolResult:
-        """Returns a verdict that accepts the steps before the rejected line, and counts the other steps as not
-        checked.
+        """Returns a verdict that accepts the steps before the rejected line.
+
+        All other steps count as not checked.
         """
         rest = Counter(self.checked) - Counter(self.before) + Counter(self.not_checked)
         steps = sum(self.before.values())
@@ -224,8 +225,9 @@ def _check_modules(replayer: Replayer, modules: list[list[Recorded]], cores: int
 
 
 def _explain(traces: Sequence[_WrittenTrace], replayer: Replayer) -> None:
-    """Finds out why TLC has rejected some of the `traces`, and stores each report in the trace's attribute
-    `rejection`.
+    """Finds out why TLC has rejected some of the `traces`.
+
+    The report for each rejected trace is stored in its attribute `rejection`.
     """
     rejected = {part: trace for trace in traces if (part := trace.first_rejected())}
     for module in sorted({part.module for part in rejected}):
@@ -265,8 +267,9 @@ class _WrittenTrace:
         return min(rejected, key=lambda part: part.rejected or (), default=None)
 
     def unread_edits(self) -> tuple[str, ...]:
-        """Returns a phrase for each edited definition of the specification that is replaced when this trace is
-        checked.
+        """Returns a phrase for each edit of the specification that the check of this trace does not cover.
+
+        TLC does not read an edited definition if the trace module replaces that definition.
         """
         replaced = {part.module: part.replaced for part in self.counted if part.replaced}
         return tuple(phrase for module, names in replaced.items() for phrase in unread_edits(module, names))

@@ -24,9 +24,7 @@ _STRING: Final = re.compile(r'"(?:[^"\\\n]|\\.)*"')
 
 @lru_cache(maxsize=16)
 def pruned(modules: tuple[Module, ...], user: str) -> tuple[Module, ...]:
-    """Returns copies of `modules` with only the definitions that the TLA+ text `user` may use, directly or
-    indirectly.
-    """
+    """Returns copies of `modules` without the definitions that the TLA+ text `user` cannot use, even indirectly."""
     needed = reached(modules, " ".join([user, *(_with_only(module, ()) for module in modules)]))
     return tuple(outline(module.path, _with_only(module, needed)) for module in modules)
 

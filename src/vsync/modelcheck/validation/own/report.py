@@ -48,8 +48,9 @@ def rejection(module: TraceModule, line: Line, stop: Stop) -> Iterator[str]:
 
 
 def problem(module: TraceModule, line: Line, stop: Stop) -> str:
-    """Returns the error message for a run whose check had to stop at `line` without a verdict, for the reason
-    `stop`.
+    """Returns the error message for a run whose check had to stop without a verdict.
+
+    `line` is the step at which the check stopped, and `stop` gives the reason.
     """
     match stop.kind:
         case "start":

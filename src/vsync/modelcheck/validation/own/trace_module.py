@@ -67,8 +67,9 @@ class TraceModule:
         return any("VsyncGiven" in module.uses for module in self.modules.values())
 
     def source(self, given: Packed) -> ModelSource:
-        """Returns the modules and the configuration that the evaluator loads to check a trace with the constants
-        `given`.
+        """Returns the modules and the configuration that the evaluator loads to check a trace.
+
+        `given` has the constants from the trace's header.
         """
         configuration = f"{self.constants}\nINIT {self.init}\n"
         return ModelSource(

@@ -56,7 +56,10 @@ class Validator:
     def verdicts(
         self, runs: Iterable[Run], on_verdict: Callable[[Run, StepsVerdict], object] = lambda run, verdict: None
     ) -> list[StepsVerdict]:
-        """Returns the verdict on each run. `on_verdict` gets each as soon as it is certain."""
+        """Checks the runs, and returns their verdicts in the same order.
+
+        `on_verdict` is called with each run and its verdict as soon as that verdict is certain.
+        """
         runs = list(runs)
         found: dict[Run, StepsVerdict | None] = {}
 
@@ -175,9 +178,7 @@ class Validator:
 
 
 def _portions(steps: Iterable[tuple[int, bytes]]) -> Iterator[tuple[list[tuple[int, bytes]], int]]:
-    """Splits `steps` into portions of limited size for the evaluator, and yields each portion with its size in
-    bytes.
-    """
+    """Splits `steps` into portions for the evaluator, and yields each portion with its size in bytes."""
     portion, size = [], 0
     for step in steps:
         portion.append(step)

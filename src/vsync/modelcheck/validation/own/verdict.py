@@ -40,15 +40,16 @@ class StepsVerdict:
         return [headline, *self.explanation] if self.explanation else []
 
     def error(self, file: str) -> str:
-        """Returns an error message with its location in `file` if the run could not be checked, else an empty
-        string.
+        """Returns the message that says why the run could not be checked, beginning with `file` and the line.
+
+        Returns an empty string if the run has a verdict.
         """
         return f"{file}:{self.line}: {self.problem}" if self.problem else ""
 
     def as_json(self) -> dict[str, Any]:
         """Returns the verdict as a JSON object.
 
-        Where possible, its keys are those of a verdict of vsync's own modules.
+        Where possible, the object has the same keys as a verdict of vsync's own trace modules.
         """
         rejected = {
             "module": self.module,
