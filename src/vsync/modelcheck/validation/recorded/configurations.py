@@ -42,9 +42,7 @@ class Configurations:
         self._current: defaultdict[str, dict[str, str]] = defaultdict(dict)
 
     def follow(self, line: Line) -> list[Setting]:
-        """Processes the next line of the trace, and returns the configuration settings that its step applies, if
-        any.
-        """
+        """Processes the next line of the trace, and returns the configuration settings that its step applies."""
         match line.get("action"):
             case "Groups!Configure":
                 asked = line["arguments"]

@@ -54,9 +54,7 @@ class _Run:
         self._site_views: dict[str, Sequence[str]] = {}  # the members of each site's latest view
 
     def survey(self, line: Line) -> None:
-        """Notes any message, state or setting that `line` sends, so that it can later be compared with what is
-        received.
-        """
+        """Notes any message, state or setting that `line` sends, for a later comparison with what is received."""
         self._configurations.follow(line)
         match line.get("action"):
             case "Groups!Multicast":
@@ -110,8 +108,9 @@ class _Run:
                 yield from self._state(p, "LoadState", line["arguments"], line["arguments"]["donor"], p)
 
     def _released(self, line: Line) -> Iterator[tuple[str, dict[str, Any]]]:
-        """Yields the action and the arguments of the TraceContents step for a service event, if that event is
-        checked.
+        """Yields the step of TraceContents for a service event, as the name of its action and its arguments.
+
+        Nothing is yielded if the event is not checked.
         """
         match line.get("label") or line.get("event"):
             case "deliver" if "digest" in line:
@@ -145,10 +144,10 @@ class _Run:
     def _state(
         self, p: str, action: str, got: Line, donor: str, joiner: str
     ) -> Iterator[tuple[str, str, dict[str, Any]]]:
-        """Yields a step that compares the digest of a transferred state, `got`, with the state that the donor has
-        saved.
+        """Yields a step that compares a transferred state with the state that the donor has saved.
 
-        Nothing is yielded if the donor has not recorded its state, so the line is not checked.
+        `got` has the digests of the transferred state. If the donor has not recorded its state, nothing is yielded, and
+        so the line is not checked.
         """
         for whom in (joiner, ""):  # a donor that cannot stream saves for all joiners at once
             if saved := self._states.get((got["g"], got["view"], donor, whom)):
@@ -157,8 +156,9 @@ class _Run:
 
 
 def _subject(line: Line) -> str:
-    """Describes what a process receives in `line`, such as "message 2.1.1:3". The result is empty if it receives
-    nothing.
+    """Describes what a process receives in `line`, such as "message 2.1.1:3".
+
+    The result is empty if the process receives nothing.
     """
     match line:
         case {"event": "deliver", "message": name}:

@@ -85,8 +85,9 @@ _SMALL: Final[dict[str, Any]] = {"lent": [], "awaited": []}
 
 
 def _member_steps(trace: Sequence[Line]) -> Steps:
-    """Translates the steps of Gbcast and the protocols below it into TLA+, together with the agreed views of the
-    sites.
+    """Translates the steps of Gbcast and the protocols below it into TLA+.
+
+    The result also has the agreed views of the sites.
     """
     names = SiteNames()
     taken = actions(trace, MODULES, "site")
@@ -125,7 +126,7 @@ def _views_of_sites(trace: Sequence[Line], taken: list[tuple[int, Line]]) -> lis
             if line["action"] == "Flush!Forward":
                 view = line["arguments"]["view"]
                 views.setdefault(view["id"], view["members"])
-        for _, line in taken:  # if no site has recorded a view, its survivors are enough
+        for _, line in taken:  # if no step has the previous view, use just its survivors
             if line["action"] == "Flush!Forward":
                 views.setdefault(line["arguments"]["view"]["id"] - 1, line["arguments"]["continuing"])
         views.pop(0, None)

@@ -176,7 +176,10 @@ def checksum(payload: Any) -> int:
 
 
 def ticket_of(fields: Mapping[str, Any]) -> int:
-    """Returns the ticket that identifies a call of `flush` in the recorded `fields`, reduced to fit TLC's integers."""
+    """Returns the number (the *ticket*) that identifies a call of `flush`, reduced to fit TLC's integers.
+
+    `fields` are the recorded fields of the call, or of its return.
+    """
     return int(fields["ticket"]) % _INTEGERS
 
 

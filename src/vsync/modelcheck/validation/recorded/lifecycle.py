@@ -124,8 +124,8 @@ def _steps_lost_in_crash(disk: Line, steps: list[_Numbered]) -> list[int]:
 class _Cluster:
     """Translates the lifecycle steps of the nodes of one cluster into TLA+.
 
-    The specification identifies a node by its number. If a number has been given to a new node, later steps of its old
-    owner are ignored.
+    The specification identifies a node by its number. If a number has been given to a new node, later steps of the old
+    node with that number are ignored.
     """
 
     def __init__(self, founders: int) -> None:

@@ -144,8 +144,9 @@ class _Pair:
     # -- Steps ----------------------------------------------------------------------------------
 
     def _step(self, line: Line) -> dict[str, Any]:
-        """Return the TLA+ fields for one recorded step of a link: its action, its arguments and the resulting
-        variables.
+        """Return the TLA+ fields for one recorded step of a link.
+
+        The fields have the step's action, its arguments and the resulting variables.
         """
         action, arguments, variables = line["action"], line["arguments"], line["variables"]
         fields: dict[str, Any] = {"action": f'"{action}"', "p": self._end(line["site"])}
@@ -177,8 +178,9 @@ class _Pair:
         }
 
     def _now(self, before: Mapping[str, Any], variables: Mapping[str, Any]) -> str:
-        """Return a TLA+ record with those ``variables`` of a link's endpoint that differ from their values
-        ``before``.
+        """Return a TLA+ record with the variables that a step has changed at one end of a link.
+
+        ``before`` and ``variables`` have the values before and after the step.
         """
         was = {**before["sender"], **before["receiver"]}
         now = {**variables["sender"], **variables["receiver"]}

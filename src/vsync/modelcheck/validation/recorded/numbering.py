@@ -29,7 +29,10 @@ class Kind(enum.Enum):
 
     PROCESS = 899_999
     SITE = 900_000
-    """A site, or whatever else takes the steps of a module, such as a node. Their numbers follow this number."""
+    """A site, or whatever else takes the steps of a module, such as a node or a member of a group.
+
+    Their numbers begin just above this value.
+    """
     GROUP = 2_000_000_000
 
 
@@ -58,8 +61,9 @@ class SiteNames(Names):
         self.processes: dict[str, int] = {}
 
     def process(self, name: str) -> int:
-        """Returns the number that stands for the process `name` in TLC. The number of its site can be computed from
-        it.
+        """Returns the number that stands for the process `name` in TLC.
+
+        `site_of` computes the number of the process's site from the result.
         """
         site, _, own = name.rpartition(".")
         number = (self(site) - Kind.SITE.value) * PER_SITE + int(own)
@@ -70,7 +74,7 @@ class SiteNames(Names):
 
 
 def kind_of(number: int) -> Kind:
-    """Returns whether `number` stands for a process, a site or a group in TLC."""
+    """Returns the kind of name for which `number` stands in TLC: a process, a site or a group."""
     if number >= Kind.GROUP.value:
         return Kind.GROUP
     return Kind.SITE if Kind.SITE.value <= number < PER_SITE else Kind.PROCESS
