@@ -37,9 +37,7 @@ class _Disk(NamedTuple):
 
 @define
 class _StartEvidence:
-    """The evidence in the log of one run of a node (a start) about whether it came before or after the node's other
-    runs.
-    """
+    """What the log of one run of a node (a *start*) reveals about its position among the node's other runs."""
 
     after: _Start | None = None  # an earlier start, whose log file this start has found
     attempt: str = ""  # the name of the start's first attempt to become a site
@@ -213,10 +211,10 @@ def _orders_of(starts: Mapping[_Start, _StartEvidence]) -> Iterator[tuple[_Start
 
 
 def _progress(disks: Sequence[_Disk], attempt: str) -> dict[str, tuple[_Disk, bool, bool]]:
-    """Returns sort keys that show how late one run of a node came among the node's runs, judged by its data directory.
+    """Returns sort keys with which to order one run of a node among the node's other runs.
 
-    `disks` are the successive states of the data directory during the run. There is a key for each system, which is one
-    life of the cluster, and a later run has a greater key.
+    `disks` are the successive states of the node's data directory during the run. There is a key for each system, which
+    is one life of the cluster, and a later run has a greater key.
 
     A key has the run's first disk state in that system, whether an earlier run left that state, and whether this run
     changed the disk. Of two runs that began with the same disk, the run that changed it is the later one. The last

@@ -30,8 +30,9 @@ Scope = frozenset[int]
 ENDS_MAX: Final = 70
 """A piece ends when this many names have had their last mention in it. More would cost more than another run of TLC."""
 SITE_WEIGHT: Final = 6
-"""For `ENDS_MAX`, a site counts as this many names, because the state has channels and counts for each pair of
-sites.
+"""How many names a site counts as, for `ENDS_MAX`.
+
+A site costs more than a process or a group, because TLC's state has channels and counts for each pair of sites.
 """
 PIECE_LINES_MIN: Final = 500
 _DEPARTED: Final = "departed"

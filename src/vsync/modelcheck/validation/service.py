@@ -73,10 +73,9 @@ class _Sequence:
     ending: Ending
 
     def can_check(self, group: str, name: str) -> bool:
-        """Returns whether the trace records the kinds of events that are needed to check the guarantee `name` for
-        `group`.
+        """Returns whether the trace records the kinds of events that the guarantee `name` needs.
 
-        For a guarantee across groups, the events of all groups count.
+        Normally only the events of `group` count. For a guarantee across groups, the events of all groups count.
         """
         across_groups = GUARANTEES[name].across_groups
         kinds = {each.event.kind for each in self.events if across_groups or group in each.groups}

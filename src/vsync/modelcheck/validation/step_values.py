@@ -126,8 +126,8 @@ def contrast(one: Value, other: Value, first: str = "the trace", second: str = "
 def _differences(one: Value, other: Value, above: tuple[Value, ...] = ()) -> Iterator[tuple[Value, Value, Value]]:
     """Yields each path at which two values differ, with what each value has there.
 
-    Unlike `differences`, this shows short tuples whole. And if two sets differ in only one element each, it compares
-    those two elements.
+    Unlike `differences`, this reports two short tuples whole even at the top level. And if two sets differ in only one
+    record each, it compares the fields of those two records, provided that they have the same id.
     """
     if type(one) is type(other) is tuple and len(words_for(one) + words_for(other)) <= VALUE_LENGTH_MAX:
         yield above, one, other

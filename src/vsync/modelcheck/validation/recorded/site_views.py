@@ -66,9 +66,7 @@ def prologue(trace: Sequence[Line], names: SiteNames) -> str:
 
 
 def marked(trace: Sequence[Line], label: str) -> list[str]:
-    """Returns the sites that are listed in the trace's annotations (`mark` events) with this `label`, in sorted
-    order.
-    """
+    """Returns the sorted sites that are listed in the trace's annotations (`mark` events) with this `label`."""
     return sorted({site for line in trace if line.get("label") == label for site in line.get("sites", ())})
 
 

@@ -302,10 +302,10 @@ class _Group:
         return self._joiner(process, self.since[k].get(process, k))
 
     def _known_joiner(self, q: str, before: Mapping[str, Any]) -> str:
-        """Return the number that stands in TLC for the joiner ``q``, according to the donor's variables ``before`` a
-        step.
+        """Return the number that stands in TLC for the joiner ``q``.
 
-        Raises ValueError if the donor knows no such joiner.
+        The joiner is looked up in ``before``, which has the donor's variables before a step. Raises ValueError if the
+        donor knows no such joiner.
         """
         if q in before["asked"]:
             return self._joiner(q, before["asked"][q][0])

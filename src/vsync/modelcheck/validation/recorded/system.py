@@ -1,5 +1,6 @@
-"""Translates the steps of whole sites into TLA+ for TraceSystem: SiteViews, the multicast protocols and Groups
-together.
+"""Translates the steps of whole sites into TLA+ for TraceSystem, which checks all layers of a site together.
+
+The layers are SiteViews, the multicast protocols and Groups.
 
 A step in one layer of a site can trigger a step in another layer, as when Groups delivers a message that the multicast
 protocols have passed up. In the specification, such a triggered step happens before any other site takes a step. In the

@@ -59,10 +59,10 @@ def _view_of(line: Line) -> _View:
 
 
 def _notation(name: str, values: Sequence[int]) -> str:
-    """Returns a note for the report of a rejection, which names the watermark and explains TLC's numbers for its
-    values.
+    """Returns a note on one watermark, for the report of a rejection.
 
-    TLC gets the rank of each value among the sorted `values`, and not the value itself.
+    The note names the watermark, and explains TLC's numbers for its values. TLC gets the rank of each value among the
+    sorted `values`, and not the value itself.
     """
     renumbered = [f"{rank} for {value}" for rank, value in enumerate(values) if rank != value]
     shown = f" TLC has the ranks of its values, such as {', '.join(renumbered[-3:])}." if renumbered else ""

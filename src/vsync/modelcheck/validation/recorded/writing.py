@@ -53,10 +53,7 @@ class Steps:
     subjects: Sequence[str] = ()
     """What each step of that `process` is about, such as "message 2.1.1:3", for the report of a rejection."""
     ends: Mapping[tuple[int, int], str] = field(factory=dict)
-    """The site for which each pair of numbers stands, if there are no `names`.
-
-    Only the report of a rejection uses it.
-    """
+    """For the report of a rejection, the site for which each pair of numbers stands, if there are no `names`."""
     notation: str = ""
     """A note for the report of a rejection, which explains any other numbers that differ from those in the trace."""
 
