@@ -22,7 +22,7 @@ promises less:
    decides whether a lost line can be a missing multicast, and `excerpts` has the views of which a log lacks nothing.
 3. If the trace is long, `prefilter/` picks out the few messages that may be involved in a violation.
 4. The `TraceChecker` checks the trace, or those messages. Every reported violation comes from it.
-5. If something is violated, `cut_logs` finds the logs that do not show their start or end, and steps 2 to 4 are
+5. If something is violated, `cut_logs` finds the logs that may be truncated at either end, and steps 2 to 4 are
    repeated with gaps there. A violation counts only if it remains.
 6. `gap_notes` says which guarantees the gaps have kept from being checked.
 
@@ -42,7 +42,7 @@ specification itself.
 These terms are used throughout the package:
 
 - A *gap* is a position in the log of a process at which events may be missing. A gap at position 0 means that the log
-  *begins late*. A log *ends early* if its last events may be missing. An *end mark* is the last line of a whole log.
+  *begins late*. A log *ends early* if its last events may be missing. A whole log ends with an *end marker* line.
 - A *span* is the part of one process's log that lies in one view of a group. A span with view number 0 is a part that
   lies outside all views, for example before the first install.
 - A *move* is the change of a process from one view directly to another.

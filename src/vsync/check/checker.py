@@ -41,7 +41,7 @@ def check_file(
         without: The names of guarantees to leave out.
         complete: Whether the logs record every crash and leave, even if the header does not say so.
         ends_early: Whether the logs may lack their last events, as copies of running logs do. A file that promises an
-            end mark does not need this.
+            end marker does not need this.
         allow: The causes of unused input to accept: `cut-off`, `gaps`, `missing-logs` or `unknown-events`.
         require: The names of guarantees that must be checked for the trace to hold.
         model: Check client histories against this model or workload, such as `"register"`. A history of vsync needs it.

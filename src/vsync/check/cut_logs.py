@@ -6,7 +6,7 @@ same logs. So a violation counts only if it remains when each such log gets a ga
 
 The start of a log is known to be whole if, in each group, the log begins with view 1 or with the view that first admits
 its process. A client's log has no view, so its start counts as whole if the starts of all members' logs are whole. The
-end of a log is known to be whole if the log ends with a crash or an end mark (`vsync.traces.ends`).
+end of a log is known to be whole if the log ends with a crash or an end marker (`vsync.traces.ends`).
 """
 
 from collections import defaultdict
@@ -65,11 +65,11 @@ def possibly_truncated_at_start(compact: CompactTrace) -> set[str]:
 def possibly_truncated_at_end(compact: CompactTrace, header: Header, *, has_origins: bool) -> set[str]:
     """Returns the processes whose logs may have been truncated at the end.
 
-    A log is known to be whole if it ends with a crash or an end mark. If the header promises end marks, a missing mark
-    is detected elsewhere, and the result is empty. If the header of a merged trace lists the processes whose logs have
-    no end marks, only those processes are considered.
+    A log is known to be whole if it ends with a crash or an end marker. If the header promises end markers, a missing
+    marker is detected elsewhere, and the result is empty. If the header of a merged trace lists the processes whose
+    logs have no end markers, only those processes are considered.
 
-    Pass `has_origins=True` if the events were copied from other logs, as by an import. The end mark then says nothing
+    Pass `has_origins=True` if the events were copied from other logs, as by an import. The end marker then says nothing
     about the original logs.
     """
     running = {log.name for log in compact.logs.values() if not log.has_crashed}

@@ -57,7 +57,7 @@ class CheckOptions:
         promises: Further guarantees to check. They are also required to be checked.
         without: Guarantees to leave out.
         complete: Whether the logs record every crash and leave, even if the header does not say so.
-        ends_early: Whether any log may lack its last events, even if its header promises no end mark.
+        ends_early: Whether any log may lack its last events, even if its header promises no end marker.
         allowed: The causes of unused input that do not leave the trace undecided.
     """
 

@@ -52,9 +52,16 @@ _FOLLOWS_AT_END: Final = {
     "Causal": ("ReliableFIFO", "ReliableCausal"),
     "CausalAcrossPrimitives": ("ReliableFIFO", "ReliableCausal", "Causal"),
 }
-"""By guarantee: the weaker guarantees from whose conflicts its own conflict follows, if the two share an event."""
+"""For each guarantee, the other guarantees that may explain its conflict at the end of the logs.
+
+Suppose that ABCASTOrder and WeakTotalOrder both have a conflict, and the two conflicts share an event. The conflict of
+ABCASTOrder is then reported as following from the other.
+"""
 _PRESUPPOSED_AT_END: Final = {"ReliableFIFO": "FIFO", "ReliableCausal": "Causal"}
-"""By guarantee: the order that the system must promise, or else it may still deliver a message that it has skipped."""
+"""For each guarantee that forbids skipping a message, the order guarantee that makes a skipped message final.
+
+A system that does not promise this order may still deliver the skipped message later.
+"""
 
 
 @attrs.frozen(kw_only=True)

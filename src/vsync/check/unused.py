@@ -69,7 +69,7 @@ def lost_events(ends: Iterable[EarlyEnd], starts: Iterable[LateStart] = ()) -> d
 
 
 def ending_early(ends: Iterable[EarlyEnd]) -> str:
-    """Returns a note on the logs that only lack their end mark, or "" if there are none."""
+    """Returns a note on the logs that only lack their end marker, or "" if there are none."""
     names = {end.log or "The log" for end in ends if not end.lost}
     if not names:
         return ""

@@ -290,8 +290,8 @@ class Crash(_Move, frozen=True):
     """A node crashes for good: now, or in its next step that sends, delivers, installs or stores something.
 
     `when` is "now", "send", "deliver", "install" or "store". If the node crashes in a step, only its packets to the
-    nodes in `reaching` are sent. `after_packets` further limits these to the first so many packets of the step. The
-    crash is detected after `ms` milliseconds.
+    nodes in `reaching` are sent. With `after_packets=n`, such a packet must also be among the first n packets of the
+    step. The crash is detected after `ms` milliseconds.
     """
 
     node: str

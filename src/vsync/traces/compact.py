@@ -143,7 +143,7 @@ class CompactTrace:
         self.reported_sender: list[str | None] = []
         self.states: list[Stated] = []
         self.notes = array("I")
-        """The lines of the marks, and of the requests to join. Only pictures need these, and no guarantee."""
+        """The lines of the `mark` events and of the requests to join. Pictures show these; no guarantee uses them."""
         self.has_steps = False
         """Whether the file also has steps of protocols."""
         self.duplicates: list[int] = []  # the messages that are multicast again
@@ -152,7 +152,7 @@ class CompactTrace:
         self.in_order = True
         """Whether each multicast is the first mention of its message. Then causes have smaller numbers than effects."""
         self.delivered_before, self.cause_bound = array("I"), array("I")
-        """By message, if `in_order`: the sender's count of deliveries so far, and a number above all its causes."""
+        """By message, if `in_order`: its sender's deliveries before it (a count), and a number above all its causes."""
         self._numbers: Cache = {}
         self._default_routes: dict[str | None, int] = {}  # by group
         self._packed, self._pages = PackedNumbers(), PagedNumbers()

@@ -783,6 +783,9 @@ def _name_from_integer(value: Any) -> str:
 
 
 def _json(value: Any) -> str:
-    """Formats a value as JSON for an error message, shortened if it is long. JSON shows whether it is 1 or "1"."""
+    """Formats a value as JSON for an error message, and shortens a long result.
+
+    JSON is used so that the reader can tell the number 1 from the string "1".
+    """
     text = json.dumps(value)
     return text if len(text) <= SHOWN_MAX else text[:SHOWN_MAX] + "..."

@@ -22,9 +22,11 @@ from vsync.traces.format import CBCAST, DEFAULT_GROUP, FORMAT, STANDARD_STREAM, 
 class TraceWriter:
     """Writes a trace; use it in a `with` statement.
 
-    The file appears under its name when the block ends without an exception. The path "-" is standard output. Standard
-    output, devices and pipes are written directly. Links are followed. If the header promises an end mark, the end of
-    the block writes it. A `private` file is only for its owner. Raises InputError if the file cannot be written.
+    The file appears under its name when the `with` block ends without an exception. If the header promises an end
+    marker, which shows that the trace is complete, the marker is written at that moment.
+
+    The path "-" is standard output. Standard output, devices and pipes are written directly. Links are followed. With
+    `private`, only the owner of the file has access to it. Raises InputError if the file cannot be written.
     """
 
     def __init__(self, path: Path | str, header: Header, *, private: bool = False) -> None:
@@ -82,7 +84,10 @@ class TraceWriter:
             self._raise(failure)
 
     def _raise(self, problem: OSError) -> NoReturn:
-        """Raises the error of a failed write, with the name of the file. A reader that has gone is no such error."""
+        """Raises the error of a failed write, with the name of the file.
+
+        A broken pipe is not turned into an InputError, because it only means that the reading program has ended.
+        """
         if self._path is None or isinstance(problem, BrokenPipeError):
             raise problem
         raise cannot_write(self._path, problem) from problem

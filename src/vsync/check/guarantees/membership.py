@@ -307,7 +307,7 @@ class TransitionalSet(Checker):
     def __init__(self) -> None:
         super().__init__()
         self._moves_to: dict[int, dict[View, dict[object, Move]]] = {}
-        """By the number of a view, then by the view before it: the moves, one for each process and what it was told."""
+        """By the number of a view, then by the view before it: one move for each process and `came_with` list."""
         self._told = False
         """Whether any process has been told who came with it."""
 

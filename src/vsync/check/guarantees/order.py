@@ -324,7 +324,7 @@ class ReliableCausal(Checker):
         self._causes: defaultdict[str, Past] = defaultdict(dict)
         """For each process: everything that may have caused its deliveries so far."""
         self._views: defaultdict[str, dict[int, bool]] = defaultdict(dict)
-        """By process and sending view, for the deliveries since it last left a view: whether any had a cause."""
+        """By process and view of the multicast: whether a message delivered since the last view change has a cause."""
         self._complete: dict[tuple[str, str, int], int] = {}
         """By receiver, sender and view: how many of the first multicasts are known to be delivered without a gap."""
 
@@ -383,7 +383,8 @@ class ReliableCausal(Checker):
                     break
                 if name not in multicast.message.deliveries:
                     yield multicast
-        # A message with several positions in the vector clock may be a cause without reaching its sender's count.
+        # A faulty trace may give a message several positions in the vector clocks. Such a message can be among the
+        # causes through another position than its sender's, and the loop above then misses it.
         for message in histories.irregular:
             if name not in message.deliveries and message.within(causes):
                 yield from (multicast for multicast in message.multicasts if multicast.view.id == view_id)

@@ -1,4 +1,7 @@
-"""The model of a run that the stage and the history both draw: its steps, and the state after each of them."""
+"""Prepares a run for drawing: its steps, and the state of each process after each step.
+
+The stage and the space-time diagram are both drawn from this `Model`.
+"""
 
 import json
 from array import array

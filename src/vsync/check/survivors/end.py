@@ -230,7 +230,7 @@ def _memberships(views: dict[int, list[Span]]) -> defaultdict[str, list[Span]]:
 class MessageSet:
     """The union of some sequences of message numbers, in far less memory than a `set` takes.
 
-    ``_marks[m - _first]`` is 1 if the set has the message m. The array reaches from its least number to its greatest.
+    ``_marks[m - _first]`` is 1 if the set has the message m. The array spans the least to the greatest such m.
     """
 
     def __init__(self, parts: Iterable[Sequence[int]]) -> None:

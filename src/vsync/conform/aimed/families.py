@@ -318,7 +318,7 @@ def witness_fails(draw: Draw) -> Iterator[Move]:
     yield from draw.pause(ROUNDS_MAX - 2)
     lacking = draw.anyone()
     yield Delay(witness, chance.choice((ANY, lacking)), chance.randint(8, 18))
-    # Or a member that has heard from it installs first.
+    # The first to install the view may also be another member that has the witness's messages.
     for other in (name for name in draw.members if name != lacking):
         yield chance.choice((Crash(other, "install"), Delay(other, lacking, 25), Delay(witness, other, 40)))
     yield from (Wait(ROUNDS_MAX), chance.choice((Crash(witness), Suspect(witness, 20))))

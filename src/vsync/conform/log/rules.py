@@ -3,7 +3,7 @@
 Spec: Store, whose one history that only grows is `Log.entries`. An `apply` and a `snapshot` are its action Watch, and
 an `ok` is Reply. `Log` compares each of them with that history as it comes: Agreement, Validity and AtMostOnce.
 
-What is left is `oldest` in Store's action Call: no reply shows a version from before its call. That is linearizability,
+That leaves `oldest` in Store's action Call: no reply shows a version older than its call. That is linearizability,
 which `vsync.check.histories` decides. A violation is reported as FreshReads or as Durability.
 """
 

@@ -1,4 +1,4 @@
-"""How the search chooses the step, the node and the length of a fault in a group.
+"""Chooses the step, the node and the duration of each fault in the run of a group.
 
 Later faults prefer the few nodes that know what the others have missed (Alvaro et al. 2015, Lineage-driven Fault
 Injection).

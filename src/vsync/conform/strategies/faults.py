@@ -28,7 +28,7 @@ Packets of different sizes may serve different purposes, such as an append with 
 
 
 class Faults(Watching):
-    """The base class of adversaries that disturbs packets and restarts nodes."""
+    """The methods with which an adversary disturbs packets and restarts nodes. This is a base class of adversaries."""
 
     def _block(self, source: str, dest: str, ms: int | None = None) -> None:
         ms = self._ms(ms or self._any_ms())

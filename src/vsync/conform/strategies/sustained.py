@@ -92,9 +92,9 @@ class Sustained(GroupTurns):
             self._crash(self._head() if self._odds(0.6) else self._node())
 
     def _lag(self) -> None:
-        """Usually block one link for a long time, so that one node falls behind.
+        """Make one node fall behind, by blocking a link to that node for a long time.
 
-        The blocked sender is mostly the leader.
+        The blocked sender is usually the leader. At random, some calls do nothing.
         """
         source = self._head() if self._odds(0.7) else self._node()
         if self._others(source) and self._odds(0.7):

@@ -71,7 +71,10 @@ class Rates:
 
 
 class Turns(Faults):
-    """The base class of adversaries that plays turns: it interrupts a node's work, and makes the others recover."""
+    """The methods with which an adversary plays *turns*. This is a base class of adversaries.
+
+    A turn interrupts the work of a node, and makes the other nodes recover from that.
+    """
 
     _other_requesters: Sequence[int]  # how many more nodes get requests at the same time
     _relay_share: float  # how often a witness gets a request, which then depends on what few nodes know

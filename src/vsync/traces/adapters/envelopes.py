@@ -62,7 +62,10 @@ _LAST_REPEATED: Final = re.compile(
 )
 """Matches the classic syslogd's notice "last message repeated N times", which does not include the message."""
 REPEATS_MAX: Final = 2
-"""The greatest number of copies that we restore of a line that syslog reports as repeated. That shows a duplicate."""
+"""The greatest number of copies that we restore of a line that syslog reports as repeated.
+
+Two copies are enough for the checker to find a duplicate.
+"""
 
 
 class LogLine(NamedTuple):

@@ -46,7 +46,10 @@ class Processes:
         self._mentions: dict[str, dict[int, str]] = {}
         """By name and number of a log: the origin of the first line in that log that mentions the name."""
         self._shared: dict[str | None, tuple[str, str, dict[object, object]]] = {}
-        """For each stream in which B follows another process A in one file: the file, A, and the events of B."""
+        """The streams whose lines may be interleaved, because process B has started in the same file as process A.
+
+        Each stream maps to that file, to A, and to the events that B has logged so far.
+        """
         self._unconfirmed: dict[str, str] = {}
         """For each process that has installed no view with itself since a gap: the origin of that gap."""
         self._left_after_gap: set[tuple[str, str | None]] = set()  # process and group
