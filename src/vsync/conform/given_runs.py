@@ -53,7 +53,10 @@ def run_scenario(command: Sequence[str | os.PathLike[str]], settings: Settings, 
     except (msgspec.ValidationError, TypeError) as error:
         raise InputError(f"the scenario is not valid: {error}") from None
     if unknown := unknown_nodes(scenario):
-        raise InputError(f"the scenario names the node {unknown[0]!r}, but begins with n1 to n{scenario.nodes}")
+        raise InputError(
+            f"the scenario names the node {unknown[0]!r}, which does not exist: its initial nodes are n1 to "
+            f"n{scenario.nodes}"
+        )
     for sentence in dict.fromkeys(ineffective_arguments(scenario, settings)):
         warnings.warn(sentence, stacklevel=2)
     result = replayed(command, settings, scenario)

@@ -53,7 +53,7 @@ def check_mutual_exclusion(history: Iterable[Operation], *, permits: int = 1) ->
         ValueError: ``permits`` is less than 1.
     """
     if permits < 1:
-        raise ValueError(f"permits is {permits}, but a lock has at least 1")
+        raise ValueError(f"permits is {permits}, but must be at least 1")
     history, has_hold = list(history), False
     for operations in by_key(history, "acquire", "use", "release").values():
         holds = _holds(operations)

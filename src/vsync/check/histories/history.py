@@ -429,7 +429,9 @@ class History:
         if self._file:
             line = b"\n" + _encoded(record)
             if len(line) > LINE_BYTES_MAX:
-                raise ValueError(f"a record of a history may have {LINE_BYTES_MAX} bytes: record a digest of the value")
+                raise ValueError(
+                    f"the record is larger than the limit of {LINE_BYTES_MAX} bytes: record a digest of the value"
+                )
             if is_too_deep(line):
                 raise ValueError(f"{TOO_DEEP}: {FLATTEN_IT}")
             if self._file.write(line) != len(line):

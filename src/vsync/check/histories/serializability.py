@@ -105,7 +105,10 @@ class _Dependencies:
         for kind, key, value in _steps(transaction):
             if kind == "write":
                 if value is None or (key, value) in self._writers:
-                    raise ValueError(f"{shorten(value)} is not a new value of key {key!r}: write unique values")
+                    raise ValueError(
+                        f"{shorten(value)} is written to key {key!r}, but that is its initial value or was written "
+                        "before: write unique values"
+                    )
                 self._writers[key, value] = transaction
                 self._final[transaction][key] = value
 

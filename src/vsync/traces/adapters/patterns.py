@@ -244,7 +244,10 @@ class PatternImport:
     def _value(self, key: str, text: str, line: LogLine, rule: Rule) -> Any:
         if key in _LISTS:
             if (names := names_in(text)) is None:
-                raise InputError(f"{line.origin}: {rule.name}: {text!r:.60} is not a list of names: capture less")
+                raise InputError(
+                    f"{line.origin}: {rule.name}: {text!r:.60} is not a list of names: change the pattern so that "
+                    "it captures only the list"
+                )
             return names
         if key != "view":
             return text

@@ -112,10 +112,12 @@ class _Restarts:
         for process in self._restarted[name]:
             views = numbers.get(process, {})
             if process != name and not views:
-                raise self._refusal(name, process, "this start logs no view, so it is unknown which views list it")
+                raise self._refusal(name, process, "it logs no view afterwards, so it is unknown which views list it")
             for group, own in views.items():
                 if own[0] <= highest.get(group, 0):
-                    raise self._refusal(name, process, "its first view is not above those of the start before")
+                    raise self._refusal(
+                        name, process, "the number of its first view is not above those before the restart"
+                    )
                 highest[group] = max(own)
                 self._firsts[name, group].append((own[0], process))
 

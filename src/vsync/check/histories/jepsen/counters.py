@@ -113,7 +113,7 @@ def _initial(setting: Setting) -> int:
 
 def _require_integer(value: object, where: object) -> None:
     if type(value) is not int:
-        raise ValueError(f"a counter needs an integer in {where}")
+        raise ValueError(f"a counter works only with integers, but there is another value in {where}")
 
 
 def _unmarked_final(operations: Sequence[Operation]) -> tuple[set[Operation], set[Operation]]:

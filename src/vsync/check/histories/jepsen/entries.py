@@ -246,7 +246,9 @@ def _from_log(lines: Iterable[tuple[int, str]], prefix: re.Pattern[str]) -> Iter
     if is_running and not next_run:
         raise Unfinished
     if not has_entries:
-        raise ValueError("it begins with no map in EDN or JSON, and has no line such as '0 :invoke :read nil'")
+        raise ValueError(
+            "the file does not begin with a map in EDN or JSON, and has no line such as '0 :invoke :read nil'"
+        )
 
 
 def _from_line(number: int, text: str, parser: Parser) -> Entry:
