@@ -1,21 +1,24 @@
 ------------------------------ MODULE Creation -------------------------------
 (****************************************************************************)
-(* How a cluster is created, once. A node with an empty data directory      *)
-(* cannot tell its first start from a start with a new disk. If its         *)
-(* settings let it create a cluster in the first case, they do in the       *)
-(* second, when that cluster may have grown and run without it.             *)
+(* How a cluster is created exactly once. A node with an empty data         *)
+(* directory cannot distinguish its first start from a start with a new     *)
+(* disk. If its settings let it create a cluster in the first case, they    *)
+(* also do in the second, when the cluster may have grown and be running    *)
+(* without it.                                                              *)
 (*                                                                          *)
-(* So the permission is no setting. An operator gives it with `vsync member *)
-(* init`, and a node keeps it only in memory, until it pledges itself or    *)
-(* stops. Without one, empty nodes wait, unless they have no data           *)
-(* directories. All other steps are those of Lifecycle.                     *)
+(* So the permission to create a cluster is not a setting. An operator      *)
+(* gives it with `vsync member init`. A node holds it only in memory, until *)
+(* the node pledges itself to a new system or stops. Without a permission,  *)
+(* empty nodes wait, unless they have no data directories. All other steps  *)
+(* are those of Lifecycle.                                                  *)
 (*                                                                          *)
 (* Needs: Lifecycle.                                                        *)
 (* Python: src/vsync/node/lifecycle/creation.py, machine.py, state.py       *)
 (****************************************************************************)
 EXTENDS Lifecycle
 
-CONSTANT Preset      \* the nodes on which the setting new is left on, which is a lasting permission
+CONSTANT Preset      \* the nodes on which the setting `new` is left on, which is a lasting permission to create the
+                     \* cluster
 
 VARIABLE permitted   \* the nodes that have the operator's permission
 
@@ -24,17 +27,19 @@ IsEmpty(n) == ~ disk[n].counts /\ disk[n].list = FirstList
 
 IsPreset(n) == n \in Preset
 
-(* A node without a data directory is empty at every start. If its settings *)
-(* give the first list, it needs no operator: such nodes cannot change the  *)
-(* list by themselves.                                                      *)
+(* Node n may create the cluster without an operator's permission, because  *)
+(* it has no data directory. Such a node is empty at every start. That is   *)
+(* safe if its settings give the first list, because such nodes cannot      *)
+(* change the list by themselves.                                           *)
 NeedsNoOperator(n) == n \in Forgetful
 
 HasPermission(n) == n \in permitted \/ NeedsNoOperator(n)
 
-(* The nodes Q may bootstrap a system, as far as this module is concerned.  *)
-(* If one of them is not empty, they restart a cluster, and create none.    *)
-(* Otherwise each needs a permission: a node that was partitioned before it *)
-(* could use its own may still have it when the others have lost their      *)
+(* The nodes Q may bootstrap a system, as far as permissions are concerned. *)
+(* If one of them is not empty, they are restarting a cluster, and need no  *)
+(* permission. Otherwise every one of them needs a permission. A single     *)
+(* permission is not enough: a node that was partitioned before it could    *)
+(* use its permission may still have it when the others have lost their     *)
 (* disks.                                                                   *)
 MayCreate(Q) == (\A n \in Q : HasPermission(n)) \/ \E n \in Q : ~ IsEmpty(n) \/ IsPreset(n)
 
@@ -49,8 +54,9 @@ Permit(n) ==
 (* The process of n ends before it has used its permission.                 *)
 Lapse(n) == permitted' = permitted \ {n} /\ UNCHANGED vars
 
-(* The condition on a step of Lifecycle. An invitation may need a           *)
-(* permission, and a pledge uses it up.                                     *)
+(* The condition that this module adds to each step of Lifecycle. An        *)
+(* invitation to a new system may need permissions, and a node uses up its  *)
+(* permission when it pledges itself.                                       *)
 KeepsToPermissions ==
     /\ \A n \in Node : SystemOf(n)'.name = NewName => MayCreate(attempt'[n].offer.founders)
     /\ permitted' = {n \in permitted : Seeks(n)'}
@@ -65,13 +71,14 @@ CreationSpec == CreationInit /\ [][CreationNext]_<<vars, permitted>>
 (* Assumptions                                                              *)
 (****************************************************************************)
 
-(* The operator gives no permission once the cluster exists. The command    *)
-(* helps with that: it refuses unless all nodes of the first list answer    *)
-(* that they are empty.                                                     *)
+(* We assume that the operator gives no permission once the cluster exists. *)
+(* `vsync member init` helps with that: it refuses unless all nodes of the  *)
+(* first list answer that they are empty.                                   *)
 InitRunsOnce == permitted' \subseteq permitted \/ Views = {}
 
-(* Unlike OutdatedListsAreKnown, this asks nothing of empty nodes. So the   *)
-(* first nodes may all lose their disks.                                    *)
+(* We assume that if a node has stored a list that has been replaced, some  *)
+(* member of that list knows it. Unlike OutdatedListsAreKnown, this asks    *)
+(* nothing of empty nodes, so the first nodes may all lose their disks.     *)
 StoredListsAreKnown == \A n \in Node : IsEmpty(n) \/ IsKnownAsOutdated(disk[n].list)
 
 CreationAssumptions ==

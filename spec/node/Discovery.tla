@@ -1,20 +1,24 @@
 ------------------------------ MODULE Discovery ------------------------------
 (****************************************************************************)
 (* How nodes without persistent state become sites. SiteViews and Link      *)
-(* assume a single set of initial sites, and that no incarnation occurs     *)
-(* twice. This module provides both, without stable storage.                *)
+(* assume that there is a single set of initial sites, and that no          *)
+(* incarnation occurs twice. This module provides both, without stable      *)
+(* storage.                                                                 *)
 (*                                                                          *)
 (* Each start of a node is an attempt (`life` in the formulas), with a      *)
-(* random name. An attempt becomes at most one site, in one of two ways:    *)
+(* random name. A system is one run of the cluster, and is named by the     *)
+(* attempts that have founded it. An attempt becomes at most one site, in   *)
+(* one of two ways:                                                         *)
 (*                                                                          *)
-(* Bootstrapping. A node that has heard all nodes searching proposes a      *)
-(* system of these attempts. Each of them pledges itself to that system, if *)
-(* it is still searching. When all have, they start. So no site was running *)
-(* anywhere when the system was proposed.                                   *)
+(* Bootstrapping. A node that has heard that all nodes are searching        *)
+(* proposes a system of their attempts. Each node that is still searching   *)
+(* pledges itself to that system: it promises to join no other. When all    *)
+(* have done so, they start. So no site was running anywhere when the       *)
+(* system was proposed.                                                     *)
 (*                                                                          *)
 (* Joining. The oldest site of view k grants the incarnation k + 1 to one   *)
-(* attempt of a node. A view has one oldest site, which is one attempt, so  *)
-(* nobody else gets this incarnation.                                       *)
+(* attempt of a node. A view has only one oldest site, which belongs to one *)
+(* attempt, so nobody else gets this incarnation.                           *)
 (*                                                                          *)
 (* What a node hears may be arbitrarily stale. A node that waits too long   *)
 (* starts a new attempt.                                                    *)
@@ -28,12 +32,13 @@ EXTENDS Integers, FiniteSets
 
 CONSTANTS
     Node,          \* the nodes of the cluster
-    New            \* whether they are told, at their first start, that it is new
+    New            \* whether the nodes are told, at their first start, that the cluster is new
 
 VARIABLES
-    life,          \* the current attempt of each node
-    system,        \* the system to which it is pledged: its initial attempts
-    incarnation,   \* the site that it is there; 0 until it begins
+    life,          \* for each node, the number of its current attempt to become a site
+    system,        \* for each node, the system that it is pledged to or has joined, as the set of its founding
+                   \* attempts
+    incarnation,   \* for each node, the incarnation of its site in that system; 0 until the site starts
     pledges,       \* all pledges that were made: <<attempt, system>>
     grants,        \* all grants that were made: <<attempt, system, incarnation>>
     oldest         \* the oldest site of each view: <<attempt, system, view>>
@@ -44,7 +49,9 @@ Life(n) == <<n, life[n]>>
 Seeks(n) == system[n] = {}
 Runs(n) == incarnation[n] > 0
 
-(* The attempts that somebody may have heard searching: all so far.         *)
+(* All attempts that any node has made so far. Messages may be arbitrarily  *)
+(* stale, so another node may believe that any of them is still searching   *)
+(* for a system.                                                            *)
 Lives == UNION {{n} \X (1..life[n]) : n \in Node}
 
 (****************************************************************************)
@@ -58,7 +65,8 @@ Enough(S) ==
 
 AllPledged(S) == \A x \in S : <<x, S>> \in pledges
 
-(* Nothing is granted to node m in this view so far.                        *)
+(* The oldest site of view k of system S may grant an incarnation to node   *)
+(* m, because it has granted none to m in this view.                        *)
 MayGrant(m, S, k) == \A g \in grants : ~ (g[1][1] = m /\ g[2] = S /\ g[3] = k + 1)
 
 (****************************************************************************)
@@ -70,8 +78,8 @@ DiscoveryInit ==
     /\ incarnation = [n \in Node |-> 0]
     /\ pledges = {} /\ grants = {} /\ oldest = {}
 
-(* n pledges itself to the system of the attempts S. n pledges itself to a  *)
-(* system that it proposes, or that another has.                            *)
+(* n pledges itself to the system of the attempts S. The system may have    *)
+(* been proposed by n or by another node.                                   *)
 Pledge(n, S) ==
     /\ Seeks(n)
     /\ Life(n) \in S

@@ -1,16 +1,17 @@
 --------------------------- MODULE LifecycleLeases ---------------------------
 (****************************************************************************)
 (* The part of Lifecycle in which sites act: they hold leases and raise     *)
-(* watermarks. Lease and Watermarks have the protocols. Here, each is one   *)
-(* step, which is enough to show what survives a restart.                   *)
+(* watermarks. Lease and Watermarks specify the protocols. Here each is a   *)
+(* single step, which is enough to show what survives a restart.            *)
 (*                                                                          *)
 (* Part of: Lifecycle.                                                      *)
 (* Python: src/vsync/node/lifecycle/state.py                                *)
 (****************************************************************************)
 EXTENDS LifecycleDefinitions
 
-(* n acquires a lease. Any site needs a lease, whether it votes or not. A   *)
-(* node starts its timer when its site ends.                                *)
+(* n acquires a lease. Every site needs a lease, whether it votes or not.   *)
+(* All running nodes will have to wait for this lease before a restart,     *)
+(* because a node starts its timer for leases only when its site ends.      *)
 Acquire(n) ==
     /\ CanLease(n)
     /\ leases' = leases \cup {[holder |-> n, era |-> disk[n].view.list.era, waiting |-> {m \in Node : Runs(m)}]}
@@ -21,17 +22,21 @@ Expire(lease) ==
     /\ leases' = leases \ {lease}
     /\ UNCHANGED <<attempt, disk, admission, agreement, raised>>
 
-(* n starts a logged service, or hears of one. A cluster with the setting   *)
-(* prefer_availability never takes this step.                               *)
+(* n starts a logged service, or hears of one. From now on the node is      *)
+(* bound: its quorums need half of the listed voters. A cluster with the    *)
+(* setting `prefer_availability` never takes this step.                     *)
 Bind(n) ==
     /\ disk' = [disk EXCEPT ![n].marks = @ \cup {"logged"}]
     /\ UNCHANGED <<attempt, admission, agreement, leases, raised>>
 
-(* All sites announce in this view that they are bound. So are those of all *)
-(* later views, then.                                                       *)
+(* All sites of this view have announced in it that they know of a logged   *)
+(* service (they are bound). The sites of all later views are then bound    *)
+(* too.                                                                     *)
 AreBound(view) == \A m \in NodesOf(view.sites) : IsIn(m, view) /\ IsBound(m)
 
-(* n stores that all sites of its view are bound.                           *)
+(* n stores that all sites of its view are bound. A bound site knows of a   *)
+(* logged service, and acts only with half of the listed voters. So a       *)
+(* majority of the voters can later restart the cluster.                    *)
 Guard(n) ==
     /\ Runs(n) /\ AreBound(disk[n].view)
     /\ disk' = [disk EXCEPT ![n].guarded = TRUE]
@@ -39,8 +44,9 @@ Guard(n) ==
 
 MayRaise(view) == Half(Voters(view), view.list.voters)
 
-(* All sites of view `view.id` store the watermark of a logged service. One *)
-(* raise, at any time, stands for all.                                      *)
+(* All sites of view `view.id` store the watermark of a logged service. The *)
+(* module has only one raise, which may happen at any time and stands for   *)
+(* all raises.                                                              *)
 Raise(view) ==
     /\ raised = {} /\ AreBound(view) /\ MayRaise(view)
     /\ disk' = [n \in Node |-> IF IsIn(n, view) THEN [disk[n] EXCEPT !.marks = @ \cup {"raised"}] ELSE disk[n]]

@@ -1,11 +1,11 @@
 --------------------------- MODULE LifecycleViews ----------------------------
 (****************************************************************************)
 (* The part of Lifecycle in which a system runs: nodes join it, and its     *)
-(* sites change the view and the list.                                      *)
+(* sites change the view and the list of nodes.                             *)
 (*                                                                          *)
-(* SiteViews is abstracted. A view is committed when enough voters of the   *)
-(* previous one have accepted it, and the other sites learn of that at any  *)
-(* later time.                                                              *)
+(* SiteViews is simplified here. A view is committed when enough voters of  *)
+(* the previous view have accepted it, and the other sites learn of that at *)
+(* any later time.                                                          *)
 (*                                                                          *)
 (* Part of: Lifecycle.                                                      *)
 (* Python: src/vsync/node/lifecycle/machine.py, stored.py                   *)
@@ -16,14 +16,18 @@ EXTENDS LifecycleDefinitions
 (* Joining                                                                  *)
 (****************************************************************************)
 
-(* The others may have restarted the cluster without a site that is not     *)
-(* active. A node that took part in that, or cannot tell, would revive the  *)
-(* old system.                                                              *)
+(* The site of node n may admit a node that has stored d. The danger is a   *)
+(* site that knows of a logged service, and has no lease: the others may    *)
+(* have restarted the cluster without it. A node that took part in that     *)
+(* restart, or has lost its record of it, would revive the old system. So   *)
+(* such a site admits only a node that still has its records, and has       *)
+(* promised no later generation.                                            *)
 MayAdmit(n, d) == ~ IsBound(n) \/ IsActive(n) \/ (d.counts /\ Promised(d) <= SystemOf(n).generation)
 
-(* n lets the node m join. n grants the number of its next view as an       *)
-(* incarnation to the seeking node m, whose record d it has heard.          *)
-(* Discovery shows how that is done only once.                              *)
+(* n lets the node m join. m is looking for a system to join, and n has     *)
+(* heard what m has stored (d). n grants m an incarnation, which is the     *)
+(* number of the next view. Discovery shows how each incarnation is granted *)
+(* only once.                                                               *)
 Grant(n, m, d) ==
     \E view \in {disk[n].view} : \E grant \in {<<view.system, <<m, view.id + 1>>>>} :
         /\ Runs(n) /\ m \in Listed(disk[n].list) /\ ~ Precedes(d.list, view.list)
@@ -32,7 +36,9 @@ Grant(n, m, d) ==
         /\ offers' = [offers EXCEPT ![m] = @ \cup {Offer(view.system, view.id + 1, disk[n].list, {}, FALSE)}]
         /\ UNCHANGED <<attempt, disk, pledges, agreement, leases, raised>>
 
-(* A node that drops the votes of a later system stops counting.            *)
+(* The disk d after its node has begun to join a system as this site. If    *)
+(* that is another system, the node drops its stored votes. Unless the new  *)
+(* system is the later one, the node then no longer counts in a restart.    *)
 Joined(d, system, site) ==
     IF system = d.system THEN [d EXCEPT !.sites = @ \cup {site}, !.sealed = @ /\ d.sites # {}]
     ELSE [d EXCEPT !.system = system, !.sites = {site}, !.view = NoView, !.accepted = {}, !.position = 0,
@@ -49,23 +55,30 @@ Join(n, offer) ==
 (* Deciding a view                                                          *)
 (****************************************************************************)
 
-(* The views that follow this one. A forced quorum begins another sequence. *)
+(* The committed views that follow this view in the same system and era. A  *)
+(* forced quorum begins a separate sequence of views.                       *)
 After(view) ==
     {later \in {each.view : each \in decided} :
         later.system = view.system /\ later.list.era = view.list.era /\ later.id > view.id}
 
-(* The site of n votes in this view, or the witness of an ended one does. A *)
-(* vote in an earlier era would replace what n has stored of its own era.   *)
+(* Node n may vote in this view, for its running site or as the witness of  *)
+(* a site that has ended. It must not vote in an earlier era than that of   *)
+(* its list, since the vote would replace what it has stored about its own  *)
+(* era.                                                                     *)
 Votes(n, view) ==
     /\ disk[n].system = view.system /\ disk[n].sites \cap view.sites # {}
     /\ ~ disk[n].sealed /\ view.list.era >= disk[n].list.era
 
-(* A witness takes the view from the request.                               *)
+(* The disk d after its node has voted for the proposal `next` in this      *)
+(* view. A node that votes for an ended site may not know the view, and     *)
+(* takes it from the request.                                               *)
 Voted(d, view, next) == [d EXCEPT !.view = view, !.accepted = {next}, !.proposed = Proposing(d, next.list)]
 
-(* A node without a data directory falls back to the first list, all of     *)
-(* whose nodes could then bootstrap a second system. So the listed nodes    *)
-(* change only if every majority of the view remembers it.                  *)
+(* This view may change the list of nodes to `list`. Nodes may be added or  *)
+(* removed only if every majority of the view has a node with a data        *)
+(* directory, which remembers the change. A node without one falls back to  *)
+(* the first list when it restarts, and the nodes of that list could then   *)
+(* bootstrap a second system.                                               *)
 MayRelist(view, list) == Listed(list) = Listed(view.list) \/ Half(Node \ Forgetful, Voters(view))
 
 (* The sites that may be in the view after this one.                        *)
@@ -86,8 +99,9 @@ Propose(n, sites, list) ==
         /\ disk' = [disk EXCEPT ![n] = Voted(@, view, next)]
         /\ UNCHANGED <<attempt, admission, decided, leases, raised>>
 
-(* n accepts the proposal of view `ballot.next.id`. A witness has learned   *)
-(* the list of the view from the site that asks it.                         *)
+(* n accepts the proposal of view `ballot.next.id`. If n votes for a site   *)
+(* that has ended, it has first learned the view's list of nodes from the   *)
+(* site that asks it.                                                       *)
 Accept(n, ballot) ==
     /\ Votes(n, ballot.view) /\ ~ Precedes(disk[n].list, ballot.view.list)
     /\ SiteOf(n) \in ballot.view.sites => IsIn(n, ballot.view)
@@ -95,16 +109,17 @@ Accept(n, ballot) ==
     /\ disk' = [disk EXCEPT ![n] = Voted(@, ballot.view, ballot.next)]
     /\ UNCHANGED <<attempt, admission, decided, leases, raised>>
 
-(* The witness n takes view `view.id`. A witness that is asked for a        *)
-(* promise takes the view, too.                                             *)
+(* The witness n takes view `view.id`. A witness is a restarted node that   *)
+(* votes for its ended site. It adopts a later view not only when it        *)
+(* accepts a proposal, but also when it is asked for a promise.             *)
 Testify(n, view) ==
     /\ Votes(n, view) /\ SiteOf(n) \notin view.sites /\ view.id > disk[n].view.id
     /\ ~ Precedes(disk[n].list, view.list)
     /\ disk' = [disk EXCEPT ![n].view = view, ![n].accepted = {}]
     /\ UNCHANGED <<attempt, admission, agreement, leases, raised>>
 
-(* A view settles all that earlier sites of the node have voted for or      *)
-(* promised.                                                                *)
+(* The disk d after this site has installed the view. The view supersedes   *)
+(* all that earlier sites of the node have voted for or promised.           *)
 Installed(d, site, view, marks) ==
     [list |-> IF view.list = FirstList THEN d.list ELSE view.list,
      system |-> view.system, sites |-> {site}, view |-> view,
@@ -122,8 +137,10 @@ Decide(n, view) ==
     /\ Enter(n, view, {})
     /\ decided' = decided \cup {[view |-> view, marks |-> disk[n].marks]}
 
-(* Views may shrink below half of the listed voters, but cannot change the  *)
-(* list then.                                                               *)
+(* The proposal in this ballot has enough votes for node n to commit it. A  *)
+(* majority of the view is enough if the list of nodes stays the same, so a *)
+(* view may shrink below half of the listed voters. A change of the list    *)
+(* needs a full quorum (see IsQuorum).                                      *)
 MayCommit(n, ballot) ==
     IF ballot.next.list = ballot.view.list THEN Majority(ballot.votes, Voters(ballot.view))
     ELSE IsQuorum(n, ballot.votes, ballot.view)
@@ -157,17 +174,19 @@ StartOver(n, d) ==
     /\ leases' = {lease \in leases : lease.holder # n}
     /\ UNCHANGED <<pledges, granted, agreement, raised>>
 
-(* n stops. That is safe at any time, be it a crash or not.                 *)
+(* n stops. That is safe at any time, whether or not it is a crash.         *)
 Restart(n) == StartOver(n, disk[n])
 
 (* A node that is down takes no step, so its crash is seen when it starts.  *)
+(* The module therefore has one step for both.                              *)
 Start(n) == Restart(n)
 
 WithoutVotes(d) == [d EXCEPT !.sites = {}, !.view = NoView, !.accepted = {}]
 IsExcluded(n)   == \E view \in After(disk[n].view) : SiteOf(n) \notin view.sites
 
-(* n learns that its site is excluded, and ends it. A site that learns of   *)
-(* its exclusion leaves no witness.                                         *)
+(* n learns that its site is excluded, and ends it. The node also drops     *)
+(* that site's stored votes, so it will not vote for the site after a       *)
+(* restart.                                                                 *)
 Cease(n) == Runs(n) /\ IsExcluded(n) /\ StartOver(n, WithoutVotes(disk[n]))
 
 (* The disk of n is lost or damaged, or the node has none.                  *)

@@ -1,21 +1,24 @@
 ----------------------------- MODULE NodeRemoval -----------------------------
 (****************************************************************************)
-(* Removing a running node without losing the latest log of a service.      *)
+(* How a running node is removed without losing the latest log of a         *)
+(* service.                                                                 *)
 (*                                                                          *)
 (* A logged service restarts only from a log that reaches its watermark     *)
-(* (see Recovery). So some listed node has to keep such a log. A check      *)
-(* before the removal is not enough: until the next list is decided, the    *)
-(* member at that node may outlive the others, or restart the service.      *)
+(* (see Recovery). So some listed node must always have such a log. A check *)
+(* before the removal is not enough. Until the next list is decided, the    *)
+(* member at the leaving node may outlive the other members, or restart the *)
+(* service, and then has the only such log.                                 *)
 (*                                                                          *)
 (* Therefore a node asks for its own removal, and checks in the same step.  *)
-(* From then on it does not raise the watermark, so nothing is acknowledged *)
-(* that only it has logged. If another change overtakes its request, it     *)
-(* continues as before.                                                     *)
+(* From then on it does not raise the watermark, so no update is            *)
+(* acknowledged that only this node has logged. If another change of the    *)
+(* list overtakes its request, the node continues as before.                *)
 (*                                                                          *)
-(* The check uses the positions that the others have announced. Logs only   *)
-(* grow, so an old announcement allows no more than the current one. This   *)
-(* is the least that a node checks: it also refuses a removal that would    *)
-(* cost the majority, or that Durability!Remove forbids.                    *)
+(* The check uses the log positions that the other nodes have announced.    *)
+(* Logs only grow, so an outdated announcement allows no more than a        *)
+(* current one would. A node checks more than this module shows: it also    *)
+(* refuses a removal that would cost the majority, or that                  *)
+(* Durability!Remove forbids.                                               *)
 (*                                                                          *)
 (* A node that is down is removed without this guarantee.                   *)
 (*                                                                          *)
@@ -28,11 +31,11 @@ EXTENDS Integers, Sequences
 CONSTANT Node      \* the nodes of the first list
 
 VARIABLES
-    lists,         \* the decided lists, each with the watermark of its request
-    known,         \* the version of the latest list that the node knows
-    asked,         \* the lists that it has asked for since: at most one
-    logs,          \* the position of its log
-    value          \* the watermark that it announces
+    lists,         \* the decided lists of nodes, each with the watermark of the node that asked for it
+    known,         \* for each node, the version of the latest list that it knows
+    asked,         \* for each node, the list that it has asked for since then, as a set of at most one
+    logs,          \* for each node, the position that its log has reached
+    value          \* for each node, the watermark that it announces
 
 vars == <<lists, known, asked, logs, value>>
 
@@ -51,7 +54,8 @@ MayAsk(n, m) == n = m /\ ~ IsNeeded(n, m)
 
 IsBeingRemoved(n) == n \notin Listed(n) \/ \E list \in asked[n] : n \notin list.nodes
 
-(* A watermark is announced before a request or a view, on the same         *)
+(* The watermark that a node learns together with this list. A node         *)
+(* announces its watermark before it sends a request or a view, on the same *)
 (* connection.                                                              *)
 ShownWith(list) == list.value
 

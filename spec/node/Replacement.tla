@@ -2,31 +2,33 @@
 (****************************************************************************)
 (* When an operator who replaces hosts may delete the old data directories. *)
 (*                                                                          *)
-(* A logged service counts its quorums among its holders, the voters that   *)
-(* have had a member (see Recovery). Suppose that two of three hosts are    *)
-(* replaced, and that the application does not run on the new ones yet. One *)
-(* holder is left, and its one log is a majority. But the operator still    *)
-(* counts three nodes, and expects to survive the loss of any one disk.     *)
+(* A logged service counts its quorums among its holders, which are the     *)
+(* voters that have had a member (see Recovery). Suppose that two of three  *)
+(* hosts are replaced, and that the application does not run on the new     *)
+(* hosts yet. One holder is left, and its one log is a majority. But the    *)
+(* operator still counts three nodes, and expects the data to survive the   *)
+(* loss of any one disk.                                                    *)
 (*                                                                          *)
-(* So for the warning to keep directories, a new voter counts in the place  *)
-(* of a removed holder. This only adds warnings to those of                 *)
-(* Recovery!MustKeep, and changes nothing that a service waits for.         *)
+(* So when vsync decides whether to warn the operator to keep the old       *)
+(* directories, it counts a new voter in place of a removed holder. This    *)
+(* only adds warnings to those of Recovery!MustKeep, and changes nothing    *)
+(* that a service waits for.                                                *)
 (*                                                                          *)
 (* Python: src/vsync/node/operations/kept_directories.py                    *)
 (****************************************************************************)
 EXTENDS Integers, FiniteSets
 
 CONSTANTS
-    Node,          \* all nodes, of which each is listed at most once
+    Node,          \* all nodes; a node that was removed is not added again
     Founders       \* the nodes of the first list
 
 VARIABLES
     voters,        \* the listed nodes that vote, or will
-    removed,       \* the nodes that were listed
+    removed,       \* the nodes that have been removed from the list
     served,        \* the nodes that have had a member, listed or not
     copies,        \* the voters whose members have the latest log
-    counted,       \* the voters that the operator takes for the service's nodes
-    vacant         \* how many removed ones the operator has yet to replace
+    counted,       \* the voters that the operator regards as the service's nodes
+    vacant         \* how many removed nodes the operator has yet to replace
 
 vars == <<voters, removed, served, copies, counted, vacant>>
 
@@ -38,15 +40,16 @@ ReplacementInit ==
     /\ voters = Founders /\ served = Founders /\ copies = Founders /\ counted = Founders
     /\ removed = {} /\ vacant = 0
 
-(* The operator adds node n, which fills a vacant place if there is one.    *)
+(* The operator adds node n, which replaces a removed node if one has yet   *)
+(* to be replaced.                                                          *)
 Add(n) ==
     /\ n \notin voters \cup removed /\ voters' = voters \cup {n}
     /\ \/ vacant > 0 /\ counted' = counted \cup {n} /\ vacant' = vacant - 1
        \/ vacant = 0 /\ UNCHANGED <<counted, vacant>>
     /\ UNCHANGED <<removed, served, copies>>
 
-(* The operator removes node n. Its place goes to a voter that was added    *)
-(* before, or stays vacant.                                                 *)
+(* The operator removes node n. Either a voter that was added earlier       *)
+(* replaces it, or it has yet to be replaced.                               *)
 Remove(n) ==
     /\ n \in voters /\ voters # {n}
     /\ voters' = voters \ {n} /\ removed' = removed \cup {n} /\ copies' = copies \ {n}
@@ -66,9 +69,10 @@ StopMember(n) ==
     /\ n \in copies /\ copies' = copies \ {n}
     /\ UNCHANGED <<voters, removed, served, counted, vacant>>
 
-(* How many voters without a log count in the place of a removed holder.    *)
-(* The cluster does not know which of them the operator has meant for which *)
-(* place, so it counts as many as there may be.                             *)
+(* How many new voters, which have never had a member, count as             *)
+(* replacements for removed nodes that had a log. The cluster does not know *)
+(* which voters the operator means as replacements, so it assumes as many   *)
+(* as possible.                                                             *)
 Successors ==
     LET new    == Cardinality(voters \ served)
         places == Cardinality(removed \cap served)
@@ -81,12 +85,14 @@ MustKeep == removed # {} /\ 2 * Cardinality(copies) <= Cardinality(voters \cap s
 (* Guarantees                                                               *)
 (****************************************************************************)
 
-(* No Silent Weakening. If the directories may go, more than half of the    *)
-(* nodes that the operator counts have the latest log.                      *)
+(* No Silent Weakening. If the operator may delete the old directories,     *)
+(* more than half of the nodes that the operator counts have the latest     *)
+(* log.                                                                     *)
 NoSilentWeakeningInv == removed # {} /\ ~ MustKeep => 2 * Cardinality(copies) > Cardinality(counted)
 
-(* No Needless Warning. There is none if most voters have the latest log;   *)
-(* nor if all members run, and no holder was removed.                       *)
+(* No Needless Warning. The operator gets no warning if a majority of the   *)
+(* voters have the latest log. Nor is there one if every node that has ever *)
+(* had a member is still listed and has the latest log.                     *)
 NoNeedlessWarningInv == 2 * Cardinality(copies) > Cardinality(voters) \/ copies = served => ~ MustKeep
 
 (****************************************************************************)

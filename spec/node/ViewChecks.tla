@@ -1,14 +1,14 @@
 ----------------------------- MODULE ViewChecks ------------------------------
 (****************************************************************************)
-(* How a site finds out, without clocks, that it has not been excluded. A   *)
-(* linearizable read needs that (see Reads).                                *)
+(* A view check lets a site find out, without clocks, that it has not been  *)
+(* excluded. A linearizable read needs that (see Reads).                    *)
 (*                                                                          *)
-(* The site asks the others whether they are still in its view. One         *)
-(* confirms that only if it has accepted no proposal for a next view. A     *)
-(* next view needs a majority that has accepted it, so a majority of        *)
-(* confirmations shows that there was none when the check began.            *)
+(* The site asks the other sites whether they are still in its view. A site *)
+(* confirms this only if it has accepted no proposal for a next view. A     *)
+(* next view must be accepted by a majority. So confirmations from a        *)
+(* majority show that no next view existed when the check began.            *)
 (*                                                                          *)
-(* Here views only shrink.                                                  *)
+(* In this module, views only shrink.                                       *)
 (*                                                                          *)
 (* Source: Ongaro, Consensus: Bridging Theory and Practice, 2014, section   *)
 (* 6.4.                                                                     *)
@@ -20,7 +20,7 @@ EXTENDS Integers, FiniteSets
 CONSTANT Site
 
 VARIABLES
-    latest,        \* the latest view that is committed: seen by no site
+    latest,        \* the latest view that is committed; no site knows this
     view,          \* the view of each site
     accepted,      \* the sites that have accepted a proposal in their views
     check          \* the current or last check of each site; it is `outdated` if a later
@@ -29,8 +29,9 @@ VARIABLES
 views == <<latest, view, accepted>>
 vars  == <<views, check>>
 
-(* A check is about a view, which some sites have confirmed. No site sees   *)
-(* whether that view was outdated when the check began.                     *)
+(* A check of the view `sites`, which the sites `confirmed` have confirmed  *)
+(* so far. `outdated` records whether a later view was already committed    *)
+(* when the check began. No site can see that field.                        *)
 Check(sites, confirmed) == [view |-> sites, confirmed |-> confirmed, outdated |-> sites # latest]
 
 Majority(Q, S) == 2 * Cardinality(Q \cap S) > Cardinality(S)
@@ -42,7 +43,9 @@ Majority(Q, S) == 2 * Cardinality(Q \cap S) > Cardinality(S)
 MayConfirm(s, sites) == view[s] = sites /\ s \notin accepted
 IsConfirmed(m)       == Majority(check[m].confirmed, check[m].view)
 
-(* Each check has a number, so the answers to earlier ones do not count.    *)
+(* The confirmations of earlier checks that count for a new check of site   *)
+(* m. There are none, because each check has a number, which the answers    *)
+(* repeat.                                                                  *)
 EarlierAnswers(m) == {}
 
 (****************************************************************************)

@@ -41,7 +41,7 @@ VARIABLES
     order,         \* the total order of the P messages, as far as any member has delivered them
     line,          \* at each member, the processes that have asked for the semaphore; the first holds it
     replica,       \* at each member, the updates that it has applied, in their order
-    phase,         \* of each process: "idle", "waiting", "holding", "updating" or "failed"
+    phase,         \* for each process: "idle", "waiting", "holding", "updating" or "failed"
     seen           \* for a process that is "updating": what it has read, followed by its own updates
 
 vars == <<causes, past, delivered, order, line, replica, phase, seen>>
@@ -67,9 +67,9 @@ WithCauses(messages) == messages \cup UNION {causes[x] : x \in messages}
 (* Causal order: member m has delivered all that precedes message x.        *)
 IsInOrder(m, x) == causes[x] \subseteq delivered[m]
 
-(* Member m may answer process p. A member answers itself, and any member   *)
-(* answers a client. It must have delivered all that p has sent or heard    *)
-(* of.                                                                      *)
+(* Member m may answer process p. A member gets its answers from itself,    *)
+(* and a client from any member. The answering member must have delivered   *)
+(* all messages that p has sent or heard of.                                *)
 MayAnswer(m, p) ==
     /\ m \in Survivors /\ (p \in Member => m = p)
     /\ past[p] \subseteq delivered[m]
@@ -112,8 +112,9 @@ Ask(p) ==
     /\ phase' = [phase EXCEPT ![p] = "waiting"]
     /\ UNCHANGED seen
 
-(* Member m puts the sender of the P message x in line. P is an ABCAST, so  *)
-(* the first member to deliver x fixes its position for all.                *)
+(* Member m puts the sender of the P message x in line. A request for the   *)
+(* semaphore (P) is an ABCAST, so the first member to deliver x fixes its   *)
+(* position for all members.                                                *)
 Enqueue(m, x) ==
     /\ x.kind = "P" /\ Deliver(m, x)
     /\ LET position == Cardinality({y \in delivered[m] : y.kind = "P"}) + 1
@@ -157,7 +158,8 @@ Release(p) ==
     /\ seen' = [seen EXCEPT ![p] = <<>>]
 
 (* Member m takes a process out of the line, because x is the V of that     *)
-(* process, or the notice of its failure.                                   *)
+(* process, or the notice of its failure. V is the release of the           *)
+(* semaphore.                                                               *)
 Dequeue(m, x) ==
     /\ x.kind \in {"V", "failure"} /\ Deliver(m, x)
     /\ line' = [line EXCEPT ![m] = SelectSeq(@, LAMBDA p : p # x.sender)]

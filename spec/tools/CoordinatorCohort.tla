@@ -1,22 +1,26 @@
 -------------------------- MODULE CoordinatorCohort --------------------------
 (****************************************************************************)
-(* One call of group RPC, served by a coordinator and its cohorts.          *)
+(* One call of group RPC, which one member carries out (the coordinator)    *)
+(* while others stand by to take over (the cohorts).                        *)
 (*                                                                          *)
 (* All members have delivered the request in the same view, and have put    *)
-(* the participants in the same order. The first one that has not failed    *)
-(* acts, and multicasts its reply to the caller and the cohorts. Members    *)
-(* that are not participants send a null reply. The caller waits for one    *)
-(* reply, or until each member has sent a null reply or failed.             *)
+(* the participants in the same order. The first participant that has not   *)
+(* failed carries out the request's action, and multicasts its reply to the *)
+(* caller and the cohorts. Members that are not participants send a null    *)
+(* reply, which says that they will not answer. The caller waits for one    *)
+(* real reply, or until each member has sent a null reply or has failed.    *)
 (*                                                                          *)
 (* A member that is told to stop finishes the action if it has begun it.    *)
-(* Otherwise it declines when its turn comes, if a cohort follows it. Once  *)
-(* it is leaving, it declines without one, too. It may also leave before it *)
-(* has seen the request. So it says farewell, which tells the cohorts that  *)
-(* it leaves no action half done.                                           *)
+(* Otherwise it declines when its turn comes, provided that a cohort can    *)
+(* take over. Once the member is leaving, it declines even without a        *)
+(* cohort. It may also leave before it has seen the request. So a leaving   *)
+(* member sends a farewell message, which tells the cohorts that it has     *)
+(* left no action half done.                                                *)
 (*                                                                          *)
-(* Virtual synchrony is assumed: a multicast reaches all its destinations   *)
-(* before the failure of its sender, or none. So replies and failures are   *)
-(* one sequence here, which each process reads at its own pace.             *)
+(* We assume virtual synchrony: a multicast reaches either all its          *)
+(* destinations before the failure of its sender, or none of them. So       *)
+(* replies and failures form one sequence here, which each process reads at *)
+(* its own pace.                                                            *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 3.2 and 6.                      *)
 (* Python: src/vsync/tools/members/cohorts.py,                              *)
@@ -31,14 +35,15 @@ CONSTANTS
     Caller
 
 VARIABLES
-    events,        \* answers, farewells and failures, each with its readers
-    read,          \* how far each process has read them
+    events,        \* the sequence of answers, farewells and failures, each with the processes that get it
+    read,          \* for each process, how many of the events it has read
     crashed,       \* the members that have crashed or left
     acting,        \* the participants that have begun to act
     stopping,      \* the members that have been told to stop
-    needs,         \* those of them that have to run this request themselves
-    leaving,       \* the stopping members whose block has ended
-    draining       \* those of them that had begun to act by then
+    needs,         \* the stopping members whose remaining work depends on this request, so that they must not
+                   \* decline it
+    leaving,       \* the stopping members whose `async with` body has ended
+    draining       \* the leaving members that had begun to act before they began to leave
 
 vars == <<events, read, crashed, acting, stopping, needs, leaving, draining>>
 
@@ -54,23 +59,31 @@ Seen(p, kind) ==
 (* Decisions                                                                *)
 (****************************************************************************)
 
-(* The members from which p expects nothing more.                           *)
+(* The members from which process p expects no reply, because it has seen   *)
+(* them fail or decline.                                                    *)
 Gone(p) == Seen(p, "fail") \cup Seen(p, "decline")
 
-(* All before p are gone, and none of them has replied.                     *)
+(* Participant p is the coordinator, as far as it knows. All participants   *)
+(* before p have failed or declined, and p has seen no reply.               *)
 Coordinates(p) ==
     /\ Seen(p, "reply") = {}
     /\ \E i \in DOMAIN Line : Line[i] = p /\ \A j \in 1..(i - 1) : Line[j] \in Gone(p)
 
-(* One before p may have begun the action. If that must not be repeated, p  *)
-(* has to find out its outcome first.                                       *)
+(* The members that p knows to have left no action half done, because they  *)
+(* have declined or sent a farewell.                                        *)
 Cleared(p) == Seen(p, "decline") \cup Seen(p, "farewell")
+
+(* A participant before p may have begun the action. If the action must not *)
+(* be repeated, p first has to find out its outcome.                        *)
 InDoubt(p) == \E i \in DOMAIN Line : Line[i] = p /\ \E j \in 1..(i - 1) : Line[j] \notin Cleared(p)
 
-(* A participant after p stands by, as far as p knows.                      *)
+(* Some participant after p could take over from p, as far as p knows.      *)
 HasCohort(p) == \E i, j \in DOMAIN Line : i < j /\ Line[i] = p /\ Line[j] \notin Seen(p, "fail")
 
-(* Member p would begin the action. A decline is final.                     *)
+(* Member p would carry out the action if it became the coordinator. A      *)
+(* stopping member does so only if its own work needs the request, or if it *)
+(* has no cohort and is not yet leaving. It does not take back an earlier   *)
+(* decline.                                                                 *)
 Accepts(p) ==
     \/ p \notin stopping
     \/ p \in needs
@@ -122,29 +135,33 @@ Crash(p) ==
     /\ crashed' = crashed \cup {p}
     /\ UNCHANGED <<events, read, acting, stopping, needs, leaving, draining>>
 
-(* Member p is told to stop. Whether it needs the request depends on its    *)
-(* other work, which may have made this call. So both cases are explored.   *)
+(* Member p is told to stop. Its remaining work may have made this very     *)
+(* call, in which case p needs the request to be carried out. The step      *)
+(* allows both cases.                                                       *)
 Stop(p) ==
     /\ p \notin crashed \cup stopping
     /\ stopping' = stopping \cup {p}
     /\ needs' \in {needs, needs \cup ({p} \ acting)}
     /\ UNCHANGED <<events, read, crashed, acting, leaving, draining>>
 
-(* The block of p ends. It waits for what it has begun, and what it needs.  *)
+(* Member p begins to leave, because the body of its `async with` has       *)
+(* ended. It still waits for an action that it has begun, or that its own   *)
+(* work needs.                                                              *)
 BeginLeaving(p) ==
     /\ p \in stopping \ (crashed \cup leaving)
     /\ leaving' = leaving \cup {p}
     /\ draining' = draining \cup ({p} \cap acting)
     /\ UNCHANGED <<events, read, crashed, acting, stopping, needs>>
 
-(* It is the turn of p, which leaves the action to the next participant.    *)
+(* Member p declines, and leaves the action to the next participant.        *)
 Decline(p) ==
     /\ ~ Accepts(p) /\ p \notin crashed \cup acting
     /\ Coordinates(p)
     /\ Say("decline", p, Everybody)
 
-(* Member p leaves. That is no part of Work: other requests may keep it for *)
-(* any time, and this call must not wait for them.                          *)
+(* Member p leaves. This step is not part of Work, the steps that the call  *)
+(* can rely on. Other requests may delay the member for any time, and this  *)
+(* call must not wait for them.                                             *)
 Leave(p) ==
     /\ p \in leaving \ crashed
     /\ p \in draining \cup (needs \cap acting) => p \in Made("reply")
@@ -169,22 +186,27 @@ OneReplyInv ==
 (* The caller gets an error only if all participants fail or stop.          *)
 ErrorInv == Unanswered => Participant \subseteq crashed \cup stopping /\ Made("reply") = {}
 
-(* The members that are gone without a farewell.                            *)
+(* The members that have crashed, as opposed to those that have left with a *)
+(* farewell message.                                                        *)
 Failed == crashed \ Made("farewell")
 
-(* Clean Stop. Only a crash cuts an action off, or lets it run again.       *)
+(* Clean Stop. Only a crash can interrupt an action, or cause it to run a   *)
+(* second time.                                                             *)
 CleanStopInv ==
     /\ acting \cap Made("farewell") \subseteq Made("reply")
     /\ Cardinality(acting \ Failed) <= 1
 
-(* A coordinator is in doubt if another has acted, and only after a crash.  *)
+(* A coordinator knows that the action may already have run whenever        *)
+(* another member has begun it. And it suspects this only after some member *)
+(* has crashed.                                                             *)
 KnownOutcomeInv ==
     \A p \in Participant \ crashed : Coordinates(p) /\ Accepts(p) =>
         /\ acting \ {p} # {} => InDoubt(p)
         /\ InDoubt(p) => Failed # {}
 
 (* The Call Ends. When no work is left, the caller has a reply or an error. *)
-(* The amount of work is finite, so this is a state formula.                *)
+(* The amount of work is finite, so an invariant can express this, and no   *)
+(* temporal formula is needed.                                              *)
 CallEndsInv == (~ ENABLED <<Work>>_vars) => Answered \/ Unanswered
 
 (****************************************************************************)

@@ -1,13 +1,25 @@
 ------------------------- MODULE DurabilityDecisions -------------------------
 (****************************************************************************)
-(* The rules that decide which data of a logged service survives. Each is a *)
-(* function of what one member knows. Durability has the actions in which a *)
-(* member applies them.                                                     *)
+(* The rules that decide which data of a logged service survives. Each rule *)
+(* is a function of what one member knows. Durability has the actions in    *)
+(* which a member applies them.                                             *)
 (*                                                                          *)
-(* The rules rest on one fact. Before a member acknowledges anything in a   *)
+(* The rules use these terms:                                               *)
+(*                                                                          *)
+(* - A start is one run of the service's group, from its creation until all *)
+(*   its members have failed. Starts are numbered, and the views of each    *)
+(*   start are counted from 1.                                              *)
+(* - A mark describes how far a log or a replica goes (see NoMark).         *)
+(* - A holder is a node that has a copy of the service's log.               *)
+(* - The nodes store two watermarks for each service, outside its logs: the *)
+(*   latest start, and the latest view in which an update may have been     *)
+(*   acknowledged. "The watermark" means the second one.                    *)
+(* - A view is covered when the watermark has been raised to it.            *)
+(*                                                                          *)
+(* The rules rest on one fact. Before a member acknowledges any update in a *)
 (* view, at least half of the holders are in that view, all its members     *)
-(* have logged it, and a watermark is raised to it. So a log that reaches   *)
-(* the watermark has every acknowledged update, and every majority of the   *)
+(* have logged it, and the view is covered. So a log that reaches the       *)
+(* watermark has every acknowledged update, and every majority of the       *)
 (* holders has such a log.                                                  *)
 (*                                                                          *)
 (* Nodes are numbers, in the order of their addresses.                      *)
@@ -28,32 +40,34 @@ IsMajority(Q, H) == 2 * Cardinality(Q \cap H) > Cardinality(H)
 (* Marks and watermarks                                                     *)
 (****************************************************************************)
 
-(* A position is a pair: the number of a start of the group, and a view of  *)
-(* that start.                                                              *)
+(* A position identifies a view across restarts of the group. It is a pair: *)
+(* the number of a start of the group, and the number of a view within that *)
+(* start.                                                                   *)
 NoPosition   == <<0, 0>>
 Before(v, w) == v[1] < w[1] \/ (v[1] = w[1] /\ v[2] < w[2])
 
-(* What a log records for the case that the watermarks are lost: the nodes  *)
-(* that its members have seen in covered views, in one era and under one    *)
-(* version of the list. While that list lasts, every later view has them as *)
-(* holders.                                                                 *)
+(* A log records which nodes are known to have a copy of the log, in case   *)
+(* the watermarks are lost. These are the nodes that its members have seen  *)
+(* in views that the watermark has reached. The record is valid for one era *)
+(* and one version of the list of nodes: as long as that list lasts, every  *)
+(* later view counts these nodes as holders. This is the empty record.      *)
 NoKnownHolders == [era |-> 0, version |-> 0, nodes |-> {}]
 
-(* A mark says how far a log or a replica goes. This is that of an empty    *)
-(* one.                                                                     *)
+(* A mark is a record that says how far a log or a replica goes. This is    *)
+(* the mark of an empty log.                                                *)
 NoMark ==
     [starts   |-> 0,           \* the number of the group's latest start
      view     |-> 0,           \* the view, counted from that start
-     updates  |-> 0,           \* how many updates it has, of all starts
+     updates  |-> 0,           \* the number of updates, over all starts
      nodes    |-> <<>>,        \* the nodes of the view, oldest first
      holders  |-> {},          \* the nodes that have had a member in this era
-     era      |-> 0,           \* the start with which the era began
-     starter  |-> 0,           \* who has made the start; 0 if that is unknown
-     restarts |-> <<>>,        \* the Source of each recent start, oldest first
-     covered  |-> NoPosition,  \* of a log: the latest view that its member saw covered
-     knownHolders |-> NoKnownHolders,  \* of a log: see above
-     damaged  |-> FALSE,       \* of an empty log: it replaces a damaged one
-     short    |-> FALSE]       \* of a log: it may lack its end
+     era      |-> 0,           \* the number of the start with which the era began
+     starter  |-> 0,           \* the member that has started the group; 0 if that is unknown
+     restarts |-> <<>>,        \* for each recent start, the log from which it began (see Source); oldest first
+     covered  |-> NoPosition,  \* only for a log: the latest view that its member saw the watermark reach
+     knownHolders |-> NoKnownHolders,  \* only for a log: see NoKnownHolders
+     damaged  |-> FALSE,       \* only for an empty log: whether it replaces a damaged one
+     short    |-> FALSE]       \* only for a log: whether its end may be missing
 
 PositionOf(mark) == <<mark.starts, mark.view>>
 NodesIn(mark)    == Elements(mark.nodes)
@@ -63,72 +77,83 @@ Shorter(a, b) ==
     IF a.starts # b.starts THEN a.starts < b.starts
     ELSE IF a.view # b.view THEN a.view < b.view ELSE a.updates < b.updates
 
-(* What a group remembers of a log from which it was restarted. The log has *)
-(* sufficed if the watermark showed it to have every acknowledged update.   *)
+(* What a group remembers about a log from which it was restarted.          *)
+(* `sufficed` is true if the watermark showed that this log had every       *)
+(* acknowledged update.                                                     *)
 Source(mark, sufficed) ==
     [starts |-> mark.starts, view |-> mark.view, updates |-> mark.updates,
      starter |-> mark.starter, sufficed |-> sufficed]
 
 RestartsMax == 32
 
-(* The mark of a group that continues from this one with a new start.       *)
+(* The mark (the position and history) of a group that is restarted from a  *)
+(* log with the given mark. `starts` is the number of the new start.        *)
 Restarted(mark, starts, starter, sufficed) ==
     LET all == Append(mark.restarts, Source(mark, sufficed))
     IN  [mark EXCEPT !.starts = starts, !.starter = starter,
                      !.restarts = SubSeq(all, Larger(1, Len(all) - RestartsMax + 1), Len(all)),
                      !.covered = NoPosition, !.knownHolders = NoKnownHolders, !.damaged = FALSE, !.short = FALSE]
 
-(* The watermarks of a service, which all nodes keep outside the logs.      *)
-(* These are those of a new service.                                        *)
+(* The watermarks of a service, which all nodes store outside the service's *)
+(* logs. This value is for a new service.                                   *)
 NothingKnown ==
     [view    |-> NoPosition,   \* the latest view in which an update may have been acknowledged
      starts  |-> 0,            \* the number of the latest start
      doubted |-> NoPosition,   \* the view at which the watermarks were last found to be possibly stale
-     era     |-> 0]            \* the era that a restore has set
+     era     |-> 0]            \* the era that the last restore from a backup has begun
 
+(* The watermarks can be relied on. They exist, and have been raised since  *)
+(* they were last found to be possibly stale.                               *)
 IsTrusted(known) ==
     known.starts > 0 /\ (known.doubted = NoPosition \/ Before(known.doubted, known.view))
 
+(* A log with this mark goes at least as far as the watermark's view.       *)
 Reaches(mark, known) == ~ Before(PositionOf(mark), known.view)
 
 (****************************************************************************)
 (* Who holds a log                                                          *)
 (****************************************************************************)
 
-(* The list of nodes, as it concerns a service. This is one in which all    *)
-(* nodes vote.                                                              *)
+(* The list of nodes, with the settings that concern a service. This value  *)
+(* is a list in which all nodes vote.                                       *)
 Voting(nodes) ==
     [listed    |-> nodes,
      named     |-> {},         \* the only nodes that may have a member; {} means any
      learners  |-> {},
      nonVoters |-> {},
      version   |-> 0,          \* how often the list has changed
-     era       |-> 0,          \* that of the cluster's last forced quorum
+     era       |-> 0,          \* the era that the cluster's last forced quorum has begun
      strict    |-> TRUE]       \* FALSE with the setting prefer_availability
 
 Possible(list) == IF list.named = {} THEN list.listed ELSE list.listed \cap list.named
 
-(* The nodes that count in a quorum, if they are holders.                   *)
+(* The nodes that count in a quorum of the service, provided that they have *)
+(* a copy of its log.                                                       *)
 Countable(list) == Possible(list) \ (list.learners \cup (list.nonVoters \ list.named))
 
-(* The nodes that a first start waits for. If an absent node without a vote *)
-(* has a log, the watermark shows that.                                     *)
+(* The nodes for which the very first start of a service waits. It does not *)
+(* wait for an absent node without a vote: if such a node has a log, the    *)
+(* watermark shows that the service is not new.                             *)
 Expected(list, present) ==
     Possible(list) \ ((list.learners \cup list.nonVoters) \ (present \cup list.named))
 
-(* The holders of a log that count now. Those without a vote count only if  *)
-(* there are no others.                                                     *)
+(* The nodes that count in a quorum, among those that have a copy of the    *)
+(* log according to this mark. Nodes without a vote count only if there are *)
+(* no others.                                                               *)
 Counted(mark, list) ==
     LET holders == Possible(list) \cap mark.holders
         voting  == holders \cap Countable(list)
     IN  IF voting = {} THEN holders ELSE voting
 
-(* The holders in a new view. A node stays a holder after its member has    *)
-(* failed, because it keeps its log.                                        *)
+(* The nodes that count as having a copy of the log (the holders), once a   *)
+(* view with these nodes is installed. A node stays a holder after its      *)
+(* member has failed, because it still has its log.                         *)
 HoldersInView(mark, nodes, list) == (mark.holders \cup Elements(nodes)) \cap list.listed
 
-(* The known holders after the view of this mark is covered. Those of       *)
-(* another era or list say nothing about the present one.                   *)
+(* The record of the nodes that are known to have a log, after the          *)
+(* watermark has reached the view of this mark. The nodes of that view are  *)
+(* added to the earlier record. A record from another era or another        *)
+(* version of the list says nothing about the present, and is dropped.      *)
 KnownAfterCover(earlier, mark, list) ==
     LET kept == IF earlier.era = mark.era /\ earlier.version = list.version THEN earlier.nodes ELSE {}
     IN  [era |-> mark.era, version |-> list.version, nodes |-> kept \cup NodesIn(mark)]
@@ -141,8 +166,9 @@ HasHalf(mark, list) == list.strict => IsHalf(NodesIn(mark), Counted(mark, list))
 
 AllHaveLogged(mark, logged) == NodesIn(mark) \subseteq logged
 
-(* After a forced quorum, evicted nodes may still count in the old era. So  *)
-(* the group begins a new one before it covers a view.                      *)
+(* The group has to begin a new era before it raises the watermark again.   *)
+(* That is so after a forced quorum, because the evicted nodes may still    *)
+(* count in the quorums of the old era.                                     *)
 NeedsEra(mark, list) == mark.starts < list.era
 
 MayRaise(mark, list, logged) ==
@@ -153,51 +179,57 @@ IsCovered(mark, covered) == ~ Before(covered, PositionOf(mark))
 
 MayAcknowledge(mark, log, covered) == IsLogged(mark, log) /\ IsCovered(mark, covered)
 
-(* A member also waits until its log records that the view is covered.      *)
-(* Store does not need that, so Acknowledge does not demand it. It lets the *)
-(* log prove a loss (ProvesLoss) if an operator has put back an old copy of *)
+(* The log records that the watermark has reached the view of this mark. In *)
+(* the code, a member also waits for this before it replies. Store does not *)
+(* need that, so Acknowledge does not demand it. The record lets a log      *)
+(* prove a loss (see ProvesLoss) if an operator has put back an old copy of *)
 (* another disk, which is outside the assumptions.                          *)
 ShowsCover(mark, log) == IsCovered(mark, log.covered)
 
 (****************************************************************************)
-(* Whether a log suffices                                                   *)
+(* Whether a log suffices to restart the group                              *)
 (*                                                                          *)
-(* Members that find no group meet in a lobby. A survey is what one of them *)
-(* has learnt there:                                                        *)
+(* Members that find no running group meet in a lobby, where they compare   *)
+(* their logs. A survey is what one of them has learned there:              *)
 (*                                                                          *)
-(*   - marks: for each node with a member in the lobby, the mark of its     *)
-(*     log;                                                                 *)
-(*   - known and list: the watermarks, and the list of nodes;               *)
-(*   - running: the nodes that are up, with or without a member;            *)
-(*   - waited: whether it has given their members some time to come;        *)
-(*   - forced: whether an operator lets exactly these members restart;      *)
-(*   - clock: the time, in seconds.                                         *)
+(* - marks: for each node with a member in the lobby, the mark of its log;  *)
+(* - known and list: the watermarks, and the list of nodes;                 *)
+(* - running: the nodes that are up, with or without a member;              *)
+(* - waited: whether it has given the members of the running nodes some     *)
+(*   time to arrive;                                                        *)
+(* - forced: whether an operator lets exactly these members restart;        *)
+(* - clock: the time, in seconds.                                           *)
 (****************************************************************************)
 
-(* A log from before a restore belongs to another history, however long it  *)
-(* is. It counts as empty.                                                  *)
+(* The log with this mark is from before a restore from a backup. Such a    *)
+(* log belongs to another history, however long it is, and so counts as     *)
+(* empty.                                                                   *)
 IsForeign(mark, known) == mark.starts < known.era /\ ~ IsRestored(mark)
 
 Usable(survey) ==
     IF survey.known.era = 0 THEN survey.marks
     ELSE [m \in DOMAIN survey.marks |-> IF IsForeign(survey.marks[m], survey.known) THEN NoMark ELSE survey.marks[m]]
 
-(* TLC evaluates an argument again at each use. Binding it by a quantifier  *)
-(* over one value, here and below, makes these rules many times faster.     *)
+(* The nodes whose logs go farthest.                                        *)
+(*                                                                          *)
+(* TLC evaluates an argument again at each use. Here and below, we bind an  *)
+(* argument with a quantifier over one value, which makes these rules many  *)
+(* times faster.                                                            *)
 Farthest(marks) ==
     UNION {{m \in DOMAIN all : \A k \in DOMAIN all : \E a \in {all[m]}, b \in {all[k]} : ~ Shorter(a, b)} : all \in {marks}}
 
 FarthestOf(marks) == CHOOSE m \in {Least(S) : S \in {Farthest(marks)}} : TRUE
 Best(marks)       == marks[FarthestOf(marks)]
 
-(* The members of the last logged view may have logged more. These are not  *)
-(* in the lobby.                                                            *)
+(* The nodes of the last logged view whose members are not among those that *)
+(* wait for the restart. Their logs may go farther than all that are        *)
+(* present.                                                                 *)
 Missing(marks, list) ==
     LET awaited == IF Best(marks).nodes = <<>> THEN Expected(list, DOMAIN marks) ELSE NodesIn(Best(marks))
     IN  awaited \ DOMAIN marks
 
-(* The node whose log goes farthest. If nobody is missing, the oldest       *)
-(* member wins a tie.                                                       *)
+(* The node whose log goes farthest. If all members of the last logged view *)
+(* are present, the oldest member wins a tie.                               *)
 LastToFail(marks, list) ==
     LET nodes == Best(marks).nodes
         ranks == {i \in DOMAIN nodes : nodes[i] \in Farthest(marks)}
@@ -210,8 +242,9 @@ LastToFail(marks, list) ==
 Undamaged(marks) == {m \in DOMAIN marks : ~ marks[m].damaged}
 Intact(marks)    == {m \in DOMAIN marks : marks[m].starts > 0 /\ ~ marks[m].short}
 
-(* The absent nodes that are worth waiting for although a log reaches the   *)
-(* watermark: their logs could show that this one is an older copy.         *)
+(* The absent nodes for which a restart should wait, although a log that is *)
+(* present reaches the watermark. Their logs could show that this log is an *)
+(* outdated copy.                                                           *)
 Awaited(survey) ==
     LET marks   == Usable(survey)
         missing == Missing(marks, survey.list)
@@ -220,44 +253,55 @@ Awaited(survey) ==
         among(Q) == IF Best(marks).nodes = <<>> THEN missing ELSE missing \cap Q
     IN  IF /\ survey.list.strict /\ Undamaged(survey.marks) # DOMAIN marks
            /\ ~ IsMajority(Undamaged(survey.marks), counted)
-        THEN among(counted)    \* damage to the last write of a log looks like a write that was torn
+        THEN among(counted)    \* a damaged last write cannot be told from one that a crash has interrupted
         ELSE IF survey.waited /\ IsMajority(DOMAIN marks, counted) THEN {} ELSE among(survey.running)
 
-(* While the watermarks are trusted, one whole log that reaches them        *)
-(* suffices.                                                                *)
+(* Some log that is present has every acknowledged update, provided that    *)
+(* the watermarks can be trusted. It is enough that one log reaches the     *)
+(* watermark, and does not lack its end.                                    *)
 SufficesByTheWatermark(marks, known) == \E m \in DOMAIN marks : Reaches(marks[m], known) /\ ~ marks[m].short
 
-(* The service is new, or has failed as it began.                           *)
+(* The service is new, or has failed before it logged anything beyond its   *)
+(* first view.                                                              *)
 IsNew(marks, known) ==
     /\ ~ Shorter([starts |-> 1, view |-> 1, updates |-> 0], Best(marks))
     /\ known.starts = 0 /\ IsMajority(Undamaged(marks), DOMAIN marks)
 
-(* The nodes that count as holders in any view that was covered after these *)
-(* logs. The holders in the farthest log would not do. Suppose that 3 joins *)
+(* The nodes that are certain to count as having a log (as holders) in any  *)
+(* later view in which updates were acknowledged. It would be wrong to use  *)
+(* the holders that the farthest log names. Suppose that node 3 joins nodes *)
 (* 1 and 2, and that only 2 and 3 log that view. Node 1 can then restart    *)
-(* alone, as half of the holders that it knows. So 2 and 3 are no majority. *)
+(* alone, because it is half of the holders that it knows. So 2 and 3 must  *)
+(* not take themselves for a majority.                                      *)
 (*                                                                          *)
-(* Nor does a record from before a change of the list help: nodes may have  *)
-(* been added, confirmed updates, and been removed again. A cluster that    *)
-(* keeps no list counts its versions from 0 at each start.                  *)
+(* A record from before a change of the list does not help either. Nodes    *)
+(* may since have been added, have confirmed updates, and have been removed *)
+(* again. A cluster that does not store its list counts the versions from 0 *)
+(* at each start.                                                           *)
 SureHolders(marks, list) ==
     LET records == {marks[m].knownHolders : m \in DOMAIN marks}
         current == {record \in records : record.era = Best(marks).era /\ record.version >= list.version}
     IN  Countable(list) \cap UNION {record.nodes : record \in current}
 
-(* No later view can have had half of its holders without an intact log     *)
-(* that is here. Any node without one may have become a holder since. Logs  *)
-(* that record nothing yet vouch only if the list has never changed, and    *)
-(* all their holders have them.                                             *)
+(* The intact logs that are present prove that no later view has            *)
+(* acknowledged updates. Such a view would have needed half of the nodes    *)
+(* with a log (the holders), and so one of the nodes that are present. We   *)
+(* must assume that any expected node without an intact log here has become *)
+(* a holder since. Logs that record no known holders yet are proof only if  *)
+(* the list has never changed, and all their holders are present with       *)
+(* intact logs.                                                             *)
 IsWitnessed(marks, holders, list) ==
     LET recorded == SureHolders(marks, list)
         sure     == IF recorded = {} /\ list.version = 0 /\ holders \subseteq Intact(marks) THEN holders ELSE recorded
     IN  IF holders = {} THEN Best(marks).starts > 0 /\ NodesIn(Best(marks)) \subseteq Intact(marks)
         ELSE IsMajority(Intact(marks), sure \cup (Expected(list, DOMAIN marks) \ Intact(marks)))
 
-(* If the watermarks are lost or in doubt, the logs have to vouch for each  *)
-(* other. (In an action, TLC takes a local definition for a variable of the *)
-(* same name, so this one must not be called holders.)                      *)
+(* The logs that are present show by themselves that the farthest of them   *)
+(* has every acknowledged update. This rule applies if the watermarks are   *)
+(* lost or may be stale.                                                    *)
+(*                                                                          *)
+(* The local definition must not be called `holders`: in an action, TLC     *)
+(* would take it for the variable of that name.                             *)
 SufficesByTheLogs(marks, known, list) ==
     LET counted == IF list.strict THEN Counted(Best(marks), list) ELSE {}
     IN  /\ Missing(marks, list) = {} /\ Reaches(Best(marks), known)
@@ -276,21 +320,26 @@ Restarts(n, survey) ==
 (* Starts and eras                                                          *)
 (****************************************************************************)
 
-(* An era is the time at which it begins, so it exceeds even starts that    *)
-(* nobody present knows of. A clock that is far behind is ignored.          *)
+(* The number of a new era, which is the time at which the era begins. It   *)
+(* therefore exceeds even the numbers of starts that nobody present knows   *)
+(* of. `last` is the greatest number known to be used. If the clock is far  *)
+(* behind that number, the clock is ignored.                                *)
 NextEra(last, clock) == IF last - 60 <= clock THEN Larger(last + 1, clock) ELSE last + 4096
 
 LastStart(known) == Larger(known.starts, known.view[1])
 
-(* A forced recovery and a restore give up a part of the past.              *)
+(* This restart may give up acknowledged updates, because an operator has   *)
+(* forced the recovery or has restored the log from a backup.               *)
 StartsOver(log, survey) == survey.forced \/ IsRestored(log)
 
-(* Without a trusted watermark, an absent log may have the next number.     *)
+(* The next start number after this log may already have been used. Without *)
+(* a trusted watermark, an absent log could have that number.               *)
 MayRepeat(log, known) == log.starts > 0 /\ ~ IsTrusted(known)
 
-(* The watermark of the starts once a member has decided to restart. It     *)
-(* uses up the order of an operator by a raise, so that number is taken,    *)
-(* too.                                                                     *)
+(* The watermark that counts the group's starts, once a member has decided  *)
+(* to restart the group. The member uses up an operator's permission for a  *)
+(* forced recovery by raising this watermark by one. So the new start       *)
+(* cannot have that number either.                                          *)
 StartsAtRestart(survey) == IF survey.forced THEN survey.known.starts + 1 ELSE survey.known.starts
 
 NextStarts(log, survey) ==
@@ -306,25 +355,30 @@ HoldersAtStart(log, survey) ==
         before  == IF log.nodes = <<>> THEN Expected(survey.list, present) ELSE NodesIn(log)
     IN  IF survey.forced THEN present ELSE present \cup log.holders \cup before
 
-(* The mark of the group that is restarted from this log.                   *)
+(* The mark (the position and history) of the group when it has been        *)
+(* restarted from this log.                                                 *)
 Reloaded(log, survey, starter) ==
     LET starts == NextStarts(log, survey)
     IN  [Restarted(log, starts, starter, IsTrusted(survey.known) /\ ~ survey.forced)
             EXCEPT !.holders = HoldersAtStart(log, survey), !.era = IF BeginsEra(log, survey) THEN starts ELSE @]
 
-(* Lost watermarks are trusted again after a restart, so that of the views  *)
-(* is first raised to the log.                                              *)
+(* The watermark of the views after a restart from this log. If the         *)
+(* watermarks were lost, they will be trusted again after the restart. So   *)
+(* this watermark is first raised to the last view of the log.              *)
 ViewAtStart(log, known) == IF known.starts = 0 /\ Reaches(log, known) THEN PositionOf(log) ELSE known.view
 
-(* No other member has restarted the group since the survey, which showed   *)
-(* this view.                                                               *)
+(* A restarting member may take the start number `starts`. That requires    *)
+(* that no other member has restarted the group since this member decided   *)
+(* to, when the watermark was at `view`.                                    *)
 MayClaim(starts, view, known) == ~ Before(view, known.view) /\ known.starts < starts
 
-(* The first start of a running service that gets its logs.                 *)
+(* The start number for a service that has been running without logs, and   *)
+(* now begins to log.                                                       *)
 FirstStarts(known) == Larger(LastStart(known), known.era) + 1
 
-(* The log that a restore writes. It names no nodes, and reaches the        *)
-(* watermark by a start of its own if need be.                              *)
+(* The mark of the log that a restore from a backup writes. That log names  *)
+(* no nodes. If the backup does not reach the watermark, the log gets a new *)
+(* start number, so that it does.                                           *)
 Restored(mark, known, starter) ==
     LET moved == Restarted(mark, Larger(mark.starts, LastStart(known)) + 1, starter, FALSE)
     IN  [(IF Reaches(mark, known) THEN mark ELSE moved) EXCEPT !.nodes = <<>>, !.holders = {}, !.covered = NoPosition]
@@ -333,12 +387,15 @@ Restored(mark, known, starter) ==
 (* When a longer log is discarded                                           *)
 (****************************************************************************)
 
-(* Without watermarks, two starts can have one number.                      *)
+(* The marks a and b may belong to the same start of the group. Equal       *)
+(* numbers are not enough, because two starts can get the same number if    *)
+(* the watermarks are lost. So we also compare who has started the group.   *)
 MayBeSameStart(a, b) == a.starts = b.starts /\ (a.starter = b.starter \/ a.starter = 0 \/ b.starter = 0)
 
-(* The log of a joiner may have updates that the group lacks. Views are     *)
-(* compared before updates: a member that failed may have logged updates    *)
-(* which the survivors never got, and of which nobody was told.             *)
+(* The log of a joiner may have updates that the group lacks. We compare    *)
+(* the views before the numbers of updates. A member that failed in an      *)
+(* earlier view may have logged updates that the survivors never got, but   *)
+(* those were never acknowledged.                                           *)
 IsAhead(log, group) ==
     LET oldest == IF group.restarts = <<>> THEN group ELSE group.restarts[1]
     IN  /\ log.updates > 0
@@ -346,29 +403,39 @@ IsAhead(log, group) ==
            ELSE IF log.starts < oldest.starts THEN log.updates > oldest.updates
            ELSE \A source \in Elements(group.restarts) : MayBeSameStart(log, source) => Shorter(source, log)
 
-(* The sources that sufficed, and that the group has taken in place of this *)
-(* log.                                                                     *)
+(* The logs from which the group was restarted in place of this log, and    *)
+(* which the watermark then showed to have every acknowledged update.       *)
 Replacing(log, group) ==
     LET next(i) == IF i = Len(group.restarts) THEN group ELSE group.restarts[i + 1]
         skips(i) == group.restarts[i].starts < log.starts /\ log.starts < next(i).starts
     IN  {group.restarts[i] : i \in {j \in DOMAIN group.restarts :
             group.restarts[j].sufficed /\ (MayBeSameStart(log, group.restarts[j]) \/ skips(j))}}
 
-(* The log shows that a view was covered which the source does not reach,   *)
-(* so the source did not suffice after all. Its disk and the watermark were *)
-(* older copies.                                                            *)
+(* The log proves that acknowledged updates may have been lost when the     *)
+(* group restarted from the log `source`. It records that the watermark had *)
+(* reached a view beyond the end of `source`. So both that disk and the     *)
+(* watermark must have been older copies.                                   *)
 ProvesLoss(log, source) == Before(PositionOf(source), log.covered)
 
-(* The log is of the start that a forced quorum has ended. It may be from   *)
-(* the other side of a partition, which has counted its own views and       *)
-(* updates. So however short it is, it may have updates that the group      *)
-(* lacks.                                                                   *)
+(* The log belongs to the start of the group that a forced quorum has       *)
+(* ended. It may come from the other side of a partition, which has counted *)
+(* its own views and updates. So however short the log is, it may have      *)
+(* updates that the group lacks.                                            *)
 IsOverruled(log, group) ==
     LET earlier == SelectSeq(group.restarts, LAMBDA source : source.starts < group.era)
     IN  /\ log.updates > 0 /\ earlier # <<>>
         /\ earlier[Len(earlier)].sufficed /\ MayBeSameStart(log, earlier[Len(earlier)])
 
-(* What becomes of the log of a joiner.                                     *)
+(* What happens to the log of a joiner, compared with the state of the      *)
+(* group:                                                                   *)
+(*                                                                          *)
+(* - "contained": the group has all of the log that matters.                *)
+(* - "unacknowledged": the log has further updates, but none of them was    *)
+(*   acknowledged.                                                          *)
+(* - "given up": the log may have updates that a new era has given up.      *)
+(* - "ahead": the log may have acknowledged updates that the group lacks.   *)
+(* - "lost": the log proves that the group has restarted from an outdated   *)
+(*   log.                                                                   *)
 Fate(log, group, known) ==
     IF ~ IsAhead(log, group) THEN (IF IsOverruled(log, group) THEN "given up" ELSE "contained")
     ELSE IF log.starts < known.era \/ Replacing(log, group) = {} THEN "ahead"
@@ -376,23 +443,26 @@ Fate(log, group, known) ==
     ELSE IF \E source \in Replacing(log, group) : ProvesLoss(log, source) THEN "lost"
     ELSE "unacknowledged"
 
-(* A member with such a log fails, and leaves it as it is. "unlogged" means *)
-(* that the group has run without logs.                                     *)
+(* A joiner whose log has this fate fails, and leaves its log unchanged.    *)
+(* "unlogged" means that the joiner has a log, while the group has been     *)
+(* running without logs.                                                    *)
 IsRefused(fate) == fate \in {"ahead", "lost", "unlogged"}
 
-(* Of such a log, a member keeps a copy before it writes.                   *)
+(* A joiner whose log has this fate saves a copy of the log before it       *)
+(* overwrites it.                                                           *)
 IsCopied(fate) == fate \in {"given up", "unacknowledged"}
 
 (****************************************************************************)
 (* Whether a change of the list endangers data                              *)
 (*                                                                          *)
-(* The copies of a service are what a node has heard of them:               *)
+(* The parameter `copies` is what a node has heard about the copies of a    *)
+(* service's data:                                                          *)
 (*                                                                          *)
-(*   - logged: whether the service has a watermark;                         *)
-(*   - states: the nodes whose members have its state in memory;            *)
-(*   - latest: the running nodes whose logs reach the watermark;            *)
-(*   - holders: the voters that have a log, or were never heard;            *)
-(*   - listed and strict: as in a list.                                     *)
+(* - logged: whether the service has a watermark;                           *)
+(* - states: the nodes whose members have the state in memory;              *)
+(* - latest: the running nodes whose logs reach the watermark;              *)
+(* - holders: the voters that have a log, or from which nothing was heard;  *)
+(* - listed and strict: as in a list of nodes (see Voting).                 *)
 (****************************************************************************)
 
 (* Why node m must not be removed now, or "none".                           *)
@@ -406,8 +476,9 @@ RemovalRisk(m, copies) ==
 
 MayRemove(m, copies) == RemovalRisk(m, copies) = "none"
 
-(* A learner that has the state only in memory would count as a holder      *)
-(* without a log. It waits, but not for ever: the service may no longer     *)
-(* have logs.                                                               *)
+(* The learner m may become a voter. If it has the service's state only in  *)
+(* memory, it would then count in quorums without having a log. So it first *)
+(* waits for its log to be written. The wait has a time limit, because the  *)
+(* service may no longer have logs.                                         *)
 MayPromote(m, copies, waited) == waited \/ ~ copies.logged \/ m \notin copies.states \/ m \in copies.latest
 =============================================================================

@@ -1,19 +1,23 @@
 ----------------------------- MODULE GracePeriod -----------------------------
 (****************************************************************************)
-(* A lock that a session holds (Ownership) is in no log. This module is     *)
-(* what stands in for the log when all members fail, while a holder that is *)
-(* partitioned still relies on its timeout.                                 *)
+(* A grace period protects the locks of sessions (see Ownership) when all   *)
+(* members of a service fail. Such locks are not logged, so the restarted   *)
+(* service does not know their holders. But a holder that is cut off        *)
+(* continues to rely on its lock until its session's timeout.               *)
 (*                                                                          *)
-(* The service has a watermark (Watermarks): a generation, and the longest  *)
-(* timeout on which anybody relies in it. A start without a state begins    *)
-(* the next generation, and for that long grants nothing, but lets holders  *)
-(* reclaim their locks. A holder relies on its lock for one timeout from    *)
-(* each moment at which it sees the generation in which the members have    *)
-(* confirmed it. Clocks run at the same rate.                               *)
+(* The service therefore has a watermark (see Watermarks) with two parts: a *)
+(* generation, and the longest timeout on which any holder relies in that   *)
+(* generation. When the service starts without a state, it begins the next  *)
+(* generation. For the length of that timeout, the grace period, it grants  *)
+(* no new locks, but lets holders reclaim theirs. A holder regularly looks  *)
+(* at the watermark. Whenever it sees the generation in which the members   *)
+(* have confirmed its lock, it may rely on the lock for one more timeout.   *)
+(* Clocks run at the same rate.                                             *)
 (*                                                                          *)
-(* A running service lowers the watermark when its longest timeout is no    *)
-(* longer in use, so that a session which has ended delays no start. A      *)
-(* watermark only grows, so that takes a new generation.                    *)
+(* A running service lowers the watermark's timeout when the longest        *)
+(* timeout is no longer in use, so that a session that has ended does not   *)
+(* delay the next start. A watermark only grows, so lowering the timeout    *)
+(* takes a new generation.                                                  *)
 (*                                                                          *)
 (* Python: src/vsync/tools/locking/grace_period.py, session_entries.py,     *)
 (* session_permits.py, claims.py, lowering.py                               *)
@@ -21,18 +25,19 @@
 EXTENDS Integers, FiniteSets
 
 CONSTANTS
-    Worker,        \* the holders, each with one session
+    Worker,        \* the processes that take the lock, each with one session
     Nobody,        \* no worker
-    Timeout(_)     \* of each worker's session, at least 1
+    Timeout(_)     \* the timeout of each worker's session in ticks, at least 1
 
 VARIABLES
-    mark,          \* the watermark: generation, ticks
-    planned,       \* the mark to which the service lowers it, until the nodes have that; else NoMark
-    phase,         \* of the service: "down", "grace", "lowered", "open" or "lowering"
+    mark,          \* the watermark: a generation, and the longest timeout (in ticks) on which a holder may rely
+    planned,       \* the lower watermark that the members have agreed on, until the nodes have stored it; else
+                   \* NoMark
+    phase,         \* the phase of the service: "down", "grace", "lowered", "open" or "lowering"
     wait,          \* what is left of the grace period
-    holder,        \* of the lock, as the members have it
+    holder,        \* the holder of the lock, according to the members
     covered,       \* the generation in which each worker has last raised the watermark, or None
-    confirmed,     \* that generation as of its last confirmed claim, or None
+    confirmed,     \* for each worker, the value of `covered` when the members last confirmed its lock, or None
     trust          \* for how much longer each worker relies on the lock
 
 service == <<planned, phase, wait, holder>>
@@ -66,30 +71,33 @@ GracePeriodInit ==
     /\ mark = NoMark /\ planned = NoMark /\ phase = "open" /\ wait = 0 /\ holder = Nobody
     /\ covered = [p \in Worker |-> None] /\ confirmed = covered /\ trust = [p \in Worker |-> 0]
 
-(* Worker p raises the watermark to cover its timeout.                      *)
+(* Worker p raises the watermark to cover its timeout. A later grace period *)
+(* will then last at least as long as that timeout.                         *)
 Cover(p) ==
     /\ mark' = [mark EXCEPT !.ticks = IF @ < Timeout(p) THEN Timeout(p) ELSE @]
     /\ covered' = [covered EXCEPT ![p] = mark.generation]
     /\ UNCHANGED <<service, confirmed, trust>>
 
-(* Worker p claims the lock. The members confirm a claim that they know,    *)
-(* grant a new one, or take the word of a holder from before their start.   *)
-(* While they lower the watermark, they do not answer: p would rely on a    *)
-(* generation that is about to end, and the next may not cover its timeout. *)
+(* Worker p claims the lock. The members confirm a claim that they know, or *)
+(* grant a new one. During the grace period, they instead believe a worker  *)
+(* that held the lock before they started. While they lower the watermark,  *)
+(* they do not answer: p would rely on a generation that is about to end,   *)
+(* and the timeout of the next generation may be too short for p.           *)
 Claim(p) ==
     /\ \/ holder = p
        \/ holder = Nobody /\ phase \in (IF trust[p] = 0 THEN {"open", "lowering"} ELSE {"grace", "lowered"})
     /\ holder' = p /\ confirmed' = [confirmed EXCEPT ![p] = IF MayConfirm THEN covered[p] ELSE @]
     /\ UNCHANGED <<mark, planned, phase, wait, covered, trust>>
 
-(* Worker p relies on the lock for another timeout. This needs no members,  *)
-(* so a holder outlasts any time without them.                              *)
+(* Worker p relies on the lock for another timeout. It needs only the       *)
+(* watermark for this, so a holder keeps its lock however long the service  *)
+(* has no members.                                                          *)
 Trust(p) ==
     /\ IsCurrent(p) /\ trust' = [trust EXCEPT ![p] = Timeout(p)]
     /\ UNCHANGED <<mark, service, covered, confirmed>>
 
-(* Worker p has stopped, and gives up the lock: Settle or Reap of           *)
-(* Ownership.                                                               *)
+(* Worker p has stopped, and gives up the lock. In Ownership, this is the   *)
+(* step Settle or Reap.                                                     *)
 Release(p) ==
     /\ trust' = [trust EXCEPT ![p] = 0] /\ confirmed' = [confirmed EXCEPT ![p] = None]
     /\ holder' = (IF holder = p THEN Nobody ELSE holder)
@@ -105,8 +113,9 @@ Crash ==
     /\ phase' = "down" /\ holder' = Nobody
     /\ UNCHANGED <<mark, planned, wait, workers>>
 
-(* The service starts again. A service on whose locks no session relies     *)
-(* opens at once.                                                           *)
+(* The service starts again. It begins a grace period, in which it grants   *)
+(* no new locks. If the watermark shows that no session relies on a lock,   *)
+(* the service opens at once.                                               *)
 Start ==
     /\ phase = "down" /\ wait' = GraceTicks
     /\ mark' = (IF mark.ticks = 0 THEN mark ELSE NextMark(mark.ticks))
@@ -124,21 +133,22 @@ Open ==
     /\ phase = "lowered" /\ phase' = "open"
     /\ UNCHANGED <<mark, planned, wait, holder, workers>>
 
-(* The watermark covers a longer timeout than any in use, so the members    *)
-(* agree on a lower one.                                                    *)
+(* The members agree to lower the watermark, because its timeout is longer  *)
+(* than any in use.                                                         *)
 BeginLowering ==
     /\ phase = "open" /\ TicksInUse < mark.ticks
     /\ phase' = "lowering" /\ planned' = NextMark(TicksInUse)
     /\ UNCHANGED <<mark, wait, holder, workers>>
 
-(* The planned mark reaches the nodes. That may be long after a crash, when *)
-(* the only node that has stored it comes back.                             *)
+(* The planned watermark reaches the nodes. This may happen long after a    *)
+(* crash, when the only node that has stored it comes back.                 *)
 Spread ==
     /\ planned # NoMark /\ planned' = NoMark
     /\ mark' = (IF IsBelow(mark, planned) THEN planned ELSE mark)
     /\ UNCHANGED <<phase, wait, holder, workers>>
 
-(* All nodes have the planned mark, and the members answer claims again.    *)
+(* All nodes have the planned watermark, and the members answer claims      *)
+(* again.                                                                   *)
 EndLowering ==
     /\ phase = "lowering" /\ planned = NoMark /\ phase' = "open"
     /\ UNCHANGED <<mark, planned, wait, holder, workers>>
@@ -150,7 +160,8 @@ EndLowering ==
 (* One Holder. At most one worker relies on the lock.                       *)
 OneHolderInv == Cardinality({p \in Worker : trust[p] > 0}) <= 1
 
-(* Reclaiming. A service that runs confirms whoever relies on the lock.     *)
+(* Reclaiming. A running service accepts the claim of any worker that still *)
+(* relies on the lock.                                                      *)
 ReclaimingInv == \A p \in Worker : trust[p] > 0 /\ phase # "down" => ENABLED Claim(p)
 
 (* Reopening. A service that stays up grants locks again.                   *)

@@ -17,12 +17,13 @@ EXTENDS Integers, FiniteSets
 CONSTANT Member    \* 1..n, oldest first. The last ones may join after the request.
 
 VARIABLES
-    wants,         \* a number of replies, All or Quorum
-    quorum,        \* what the entry declares; 0 for none
-    members,       \* those that get the request
+    wants,         \* how many replies the caller wants: a number, All or Quorum
+    quorum,        \* the size of the quorum that the entry declares; 0 if it declares none
+    members,       \* the members that get the request
     answers,       \* by member, what it has sent: one of Answers, or "none"
     failed,        \* the members that have failed or left
-    heard,         \* what the caller knows of each: "awaited", its answer or "gone"; at first empty
+    heard,         \* for each member, what the caller knows: "awaited", its answer or "gone"; empty until the
+                   \* caller gets its request
     outcome        \* "waits", "returns", "Unanswered" or "EntryFailed"
 
 request == <<wants, quorum, members>>
@@ -39,14 +40,18 @@ Replies    == Cardinality(With("reply"))
 (* Decisions                                                                *)
 (****************************************************************************)
 
-(* The caller gets a copy of its request, in order with the views. So it    *)
-(* knows exactly who else got it.                                           *)
+(* The members from which the caller expects an answer. The caller gets a   *)
+(* copy of its own request, in order with the views, so it knows exactly    *)
+(* which members got the request.                                           *)
 Respondents == members
 
-(* With a quorum, only so many of the oldest members reply.                 *)
+(* The answer that member m sends when its entry ends with `what`. If the   *)
+(* entry declares a quorum of n, only the n oldest members reply, and the   *)
+(* others send a null reply.                                                *)
 AnswerOf(m, what) == IF what = "reply" /\ quorum > 0 /\ m > quorum THEN "null" ELSE what
 
-(* The caller learns the quorum from the first reply.                       *)
+(* The number of replies for which the caller waits. A caller that wants a  *)
+(* quorum learns its size from the first reply.                             *)
 Wanted == IF wants # Quorum \/ Replies = 0 THEN wants ELSE IF quorum = 0 THEN All ELSE quorum
 
 IsOver == Replies = Wanted \/ (heard # <<>> /\ With("awaited") = {})
@@ -62,8 +67,9 @@ GroupRpcInit ==
     /\ wants \in Member \cup {0, All, Quorum} /\ quorum \in Member \cup {0} /\ members \in {1..n : n \in Member}
     /\ answers = [m \in Member |-> "none"] /\ failed = {} /\ heard = <<>> /\ outcome = "waits"
 
-(* The entry ends at member m with a `what`. Even a member that counts as   *)
-(* failed may still run.                                                    *)
+(* The entry ends at member m with a `what`. The member sends its answer: a *)
+(* reply, a null reply (no result) or an error. Even a member that counts   *)
+(* as failed may still run.                                                 *)
 Serve(m, what) ==
     /\ m \in members /\ answers[m] = "none" /\ answers' = [answers EXCEPT ![m] = AnswerOf(m, what)]
     /\ UNCHANGED <<request, failed, heard, outcome>>
@@ -101,10 +107,10 @@ GroupRpcSpec == GroupRpcInit /\ [][GroupRpcNext]_vars
 Survivors == members \ failed
 Number    == IF wants = Quorum THEN (IF quorum = 0 THEN All ELSE quorum) ELSE wants
 
-(* As Wanted. A call returns as many replies as it wants, and only such as  *)
-(* were sent. For All, each survivor has replied or sent a null reply. A    *)
-(* quorum consists of the oldest members. Unless it wants no reply, a call  *)
-(* never returns without an answer.                                         *)
+(* As Wanted. A call returns as many replies as it wants, and only replies  *)
+(* that were sent. If it wants All, each survivor has replied or sent a     *)
+(* null reply. A quorum consists of the oldest members. Unless the call     *)
+(* wants no reply, it never returns before some member has answered.        *)
 AsWantedInv ==
     outcome = "returns" =>
         /\ \A m \in With("reply") : answers[m] = "reply"
@@ -113,14 +119,16 @@ AsWantedInv ==
         /\ wants # 0 => \E m \in members : answers[m] \in {"reply", "null"}
 
 (* No Needless Failure. A call fails only if too few survivors reply, now   *)
-(* or later. For All, it fails only by an error, or if none replies.        *)
+(* or later. A call that wants All fails only if a member sends an error,   *)
+(* or if no survivor replies.                                               *)
 NoNeedlessFailureInv ==
     outcome \in {"Unanswered", "EntryFailed"} =>
         LET replying == {m \in Survivors : answers[m] = "reply"}
         IN  IF Number = All THEN replying = {} \/ \E m \in members : answers[m] = "error"
             ELSE Cardinality(replying) < Number
 
-(* The Call Ends. It never has to wait for a further failure.               *)
+(* The Call Ends. A waiting call can always make progress without a further *)
+(* failure.                                                                 *)
 CallEndsInv == outcome = "waits" => ENABLED <<Proceeds>>_vars
 
 THEOREM GroupRpcSpec => [](AsWantedInv /\ NoNeedlessFailureInv /\ CallEndsInv)

@@ -1,26 +1,30 @@
 ----------------------------- MODULE LoggedStop ------------------------------
 (****************************************************************************)
-(* When a member of a logged service that has finished its work may leave.  *)
+(* This module says when a member of a logged service may leave after it    *)
+(* has been told to stop and has finished its work.                         *)
 (*                                                                          *)
-(* An update needs half of the members. So one that has finished asks the   *)
-(* others for their phases, until half of them serve, or all have finished. *)
-(* The answers come one by one, and may be outdated when it decides.        *)
+(* An update needs the logs of at least half of the members. If a member    *)
+(* left too early, those that are still finishing could no longer log their *)
+(* updates. So a member that has finished asks the others for their phases. *)
+(* It leaves when half of the members are still serving, or when all have   *)
+(* finished. The answers arrive one by one, and may be outdated when it     *)
+(* decides.                                                                 *)
 (*                                                                          *)
-(* It does not wait for ever. A member that still serves may not be meant   *)
-(* to stop, and one that is stopping may hang. So only members that stop    *)
-(* together, and finish in time, can rely on the others. Crashes are left   *)
-(* out.                                                                     *)
+(* The wait has a time limit, because a member that still serves may not be *)
+(* meant to stop, and a member that is stopping may hang. So members can    *)
+(* rely on each other only if they stop together, and finish in time. The   *)
+(* module leaves out crashes.                                               *)
 (*                                                                          *)
 (* Python: src/vsync/tools/members/departure.py                             *)
 (****************************************************************************)
 EXTENDS Naturals, FiniteSets
 
-CONSTANT Member    \* one on each node that holds the log
+CONSTANT Member    \* the members: one on each node that has a copy of the log
 
 VARIABLES
-    phase,         \* "serving", "stopping", "finished" or "gone"
-    heard,         \* heard[p][q]: the last answer of q to p
-    gaveUp         \* whether some member has stopped waiting for another: seen by no node
+    phase,         \* for each member: "serving", "stopping", "finished" or "gone"
+    heard,         \* heard[p][q]: the phase that q has last reported to p
+    gaveUp         \* whether some member has stopped waiting for another; only the guarantees read this
 
 vars == <<phase, heard, gaveUp>>
 
@@ -30,15 +34,18 @@ Waits   == {"no time", "half a second", "a minute"}
 
 IsHalf(members) == 2 * Cardinality(members) >= Cardinality(Member)
 
-(* Enough others continue, or nobody needs the log of p any more, or too    *)
-(* few are left to log anything.                                            *)
+(* The finished member p can leave without harming the others. That is so   *)
+(* if half of the members still serve, if all others have finished, or if   *)
+(* too few members are left to log an update anyway.                        *)
 MayLeave(p) ==
     \/ IsHalf({q \in Member : heard[p][q] = "serving"})
     \/ \A q \in Member \ {p} : heard[p][q] \in {"finished", "gone"}
     \/ ~ IsHalf(Present) \/ Present = {p}
 
-(* Member p has waited long enough: half a second for the stops of those    *)
-(* that still serve, and a minute for those that are stopping.              *)
+(* Member p has waited long enough to leave although others may need its    *)
+(* log. It waits half a second for members that still serve, in case they   *)
+(* are about to be stopped too. It waits a minute for members that are      *)
+(* stopping or have not answered.                                           *)
 MayGiveUp(p, waited) ==
     \/ waited = "half a second" /\ \A q \in Member \ {p} : heard[p][q] \notin {"nothing", "stopping"}
     \/ waited = "a minute"
@@ -52,7 +59,8 @@ Move(p, from, to) == phase[p] = from /\ phase' = [phase EXCEPT ![p] = to]
 (* Member p is told to stop.                                                *)
 Stop(p) == Move(p, "serving", "stopping") /\ UNCHANGED <<heard, gaveUp>>
 
-(* The tasks and the block of p have ended.                                 *)
+(* Member p finishes its work. Its tasks and the body of its `async with`   *)
+(* have ended.                                                              *)
 Finish(p) == Move(p, "stopping", "finished") /\ UNCHANGED <<heard, gaveUp>>
 
 (* Member p learns the phase of q.                                          *)
@@ -61,8 +69,9 @@ Ask(p, q) ==
     /\ heard' = [heard EXCEPT ![p][q] = phase[q]]
     /\ UNCHANGED <<phase, gaveUp>>
 
-(* Member q tells p not to wait for it. Its tasks have ended, but its block *)
-(* cannot end before that of p, as when one task ends both.                 *)
+(* Member q tells p not to wait for it. The tasks of q have ended, but its  *)
+(* `async with` cannot end before that of p, for example because one task   *)
+(* exits both.                                                              *)
 Waive(p, q) ==
     /\ phase[p] = "finished" /\ phase[q] = "stopping"
     /\ heard' = [heard EXCEPT ![p][q] = "finished"] /\ gaveUp' = TRUE
@@ -82,12 +91,14 @@ LoggedStopNext ==
 
 LoggedStopSpec == LoggedStopInit /\ [][LoggedStopNext]_vars
 
-(* While a member is stopping, enough are left to log its updates, unless   *)
-(* one has given up waiting.                                                *)
+(* While a member is stopping, enough members are left to log its updates,  *)
+(* unless some member has given up waiting.                                 *)
 CanFinishInv == (\E p \in Member : phase[p] = "stopping") /\ ~ gaveUp => IsHalf(Present)
 
-(* The Stop Ends. When no step is left but a further stop, a member waits   *)
-(* for a time limit only if some still serve, and they are fewer than half. *)
+(* The Stop Ends. Stopped members leave without waiting for a time limit,   *)
+(* unless some members still serve and are fewer than half. The formula     *)
+(* looks at the states in which no member can finish, learn a phase or      *)
+(* leave at once.                                                           *)
 StopEndsInv ==
     LET serving == {p \in Member : phase[p] = "serving"}
     IN  ~ ENABLED <<\E p \in Member : Finish(p) \/ Leave(p, "no time") \/ \E q \in Member : Ask(p, q)>>_vars =>

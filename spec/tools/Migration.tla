@@ -1,17 +1,23 @@
 ------------------------------ MODULE Migration ------------------------------
 (****************************************************************************)
-(* A new process takes the place of a member, with its rank, in one event.  *)
+(* Migration: a new process (the successor) replaces a member and takes     *)
+(* over its rank, in what the application sees as one event.                *)
 (*                                                                          *)
-(* The successor announces itself, and joins; so far it has no place. Then  *)
-(* the place is handed over. If the old member fails before that, the       *)
-(* successor has the place from that view on. All three come by GBCAST, so  *)
-(* this is the state that each member goes through.                         *)
+(* The application sees a list of members, and we call a position in that   *)
+(* list a place. The successor first announces itself, and then joins the   *)
+(* group, still without a place. Then the old member hands over its place.  *)
+(* If the old member fails before that, the successor has the place from    *)
+(* the view that reports the failure. Announcements, views and handovers    *)
+(* all come by GBCAST, so one state stands for the state of each member.    *)
 (*                                                                          *)
-(* A migration ends when the successor has the place, and is undone if the  *)
-(* successor gives up before. One lock shows what becomes of the old        *)
-(* member's locks: its holder names an heir, which gets it when the holder  *)
-(* leaves. Here the heir is named in the step that calls for it. In the     *)
-(* code that takes a multicast, and a holder may fail before it.            *)
+(* A migration ends when the successor has the place. It is undone if the   *)
+(* successor gives up earlier.                                              *)
+(*                                                                          *)
+(* One lock shows what becomes of the old member's locks. The lock's holder *)
+(* names an heir, which is the process that gets the lock when the holder   *)
+(* leaves. Here the heir is named in the same step that makes this          *)
+(* necessary. In the code it takes a multicast, and the holder may fail     *)
+(* before sending it.                                                       *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, section 3.8.                             *)
 (* Python: src/vsync/tools/coordination/migration.py                        *)
@@ -22,12 +28,12 @@ VARIABLES
     view,          \* the members of the group, oldest first
     places,        \* the members as the application sees them, by rank
     successors,    \* pairs of a member and the process that is to succeed it
-    migrating,     \* the processes that take themselves for successors
-    \* Each of the next three is a set of at most one process.
-    holder,        \* in whose name the members keep the lock
-    heir,          \* who gets the lock when the holder leaves
-    owner,         \* whose application relies on it; nobody's, if a running entry has it
-    inherited      \* whether the holder has got it as an heir
+    migrating,     \* the processes that believe that they are about to replace a member
+    \* Each of the next three variables is a set of at most one process.
+    holder,        \* the process in whose name the members have granted the lock
+    heir,          \* the process that gets the lock when the holder leaves
+    owner,         \* the process whose application relies on the lock; none if a running entry has taken it
+    inherited      \* whether the holder got the lock from a previous holder that left
 
 roster == <<view, places, successors>>
 lock   == <<holder, heir, owner, inherited>>
@@ -39,10 +45,12 @@ Range(s) == {s[i] : i \in DOMAIN s}
 (* Decisions                                                                *)
 (****************************************************************************)
 
-(* The announcements that a new one replaces.                               *)
+(* The earlier announcements that become void when process `new` announces  *)
+(* that it will succeed member `old`.                                       *)
 Replaced(old, new) == {c \in successors : c[1] = old \/ c[2] = new}
 
-(* The places, when those in Q have handed theirs to successors in view v.  *)
+(* The members by rank, after each member in Q has been replaced by its     *)
+(* successor, if that successor is in view v.                               *)
 Handed(Q, v) ==
     [i \in DOMAIN places |->
         LET heirs == {p \in Range(v) : places[i] \in Q /\ <<places[i], p>> \in successors}
@@ -51,21 +59,27 @@ Handed(Q, v) ==
 Failing(v)      == Range(places) \ Range(v)
 GetsNewPlace(p) == p \notin Range(view) /\ \A c \in successors : c[2] # p
 
-(* The announcements that remain when p gives up.                           *)
+(* The announcements that remain when process p gives up its attempt to     *)
+(* succeed a member.                                                        *)
 Without(p) == {c \in successors : c[2] # p}
 
-(* Those of Q whose migration has not ended after a step.                   *)
+(* The processes in Q that have no rank after this step, so that their      *)
+(* migration has not ended.                                                 *)
 Unplaced(Q) == Q \ Range(places')
 
-(* The successors of those in Q, as far as they have joined.                *)
+(* The processes that have joined the group to succeed a member in Q.       *)
 SuccessorsOf(Q) == {p \in Range(view) : \E q \in Q : <<q, p>> \in successors}
 
-(* The owner after a step: the application moves with the place.            *)
+(* The process whose application relies on the lock after this step. If the *)
+(* present owner loses its rank, the application moves to the successor     *)
+(* that gets the rank.                                                      *)
 NextOwner == IF owner \subseteq Range(places') THEN owner
              ELSE {p \in Range(places') : \E q \in owner : <<q, p>> \in successors}
 
-(* The heir is the owner's successor, or else the owner. The holder need    *)
-(* not be the owner: it may have been replaced, and still finish its tasks. *)
+(* The process that is to get the lock when the holder leaves: the owner's  *)
+(* successor, or else the owner itself. The owner is the process whose      *)
+(* application relies on the lock. It can differ from the holder, which may *)
+(* have been replaced and still be finishing its tasks.                     *)
 Heir     == IF SuccessorsOf(owner) \subseteq holder THEN owner \ holder ELSE SuccessorsOf(owner)
 NextHeir == Heir'
 
@@ -90,7 +104,7 @@ HandOver(old) ==
     /\ UNCHANGED view
 
 (* Process `new` takes its announcement back. If it has joined again        *)
-(* meanwhile, as an ordinary member, it gets the last place.                *)
+(* meanwhile, as an ordinary member, it gets the last rank.                 *)
 Withdraw(new) ==
     /\ successors' = Without(new)
     /\ places' = IF new \in SuccessorsOf(Range(places)) THEN Append(places, new) ELSE places
@@ -103,8 +117,9 @@ Install(v) ==
                     \o SelectSeq(v, GetsNewPlace)
     /\ successors' = {c \in successors : c[1] \in Range(v)}
 
-(* The members update the lock, and those in Q still want to succeed        *)
-(* somebody. This is a part of each of the four steps above.                *)
+(* The members update the lock, and the processes in Q still want to        *)
+(* succeed a member. This is part of every step Announce, HandOver,         *)
+(* Withdraw and Install.                                                    *)
 Follow(Q) ==
     /\ migrating' = Unplaced(Q)
     /\ holder' = IF holder \subseteq Range(view') THEN holder ELSE heir \cap Range(view')
@@ -112,7 +127,8 @@ Follow(Q) ==
     /\ inherited' = (holder' # {} /\ (inherited \/ holder' # holder))
     /\ heir' = NextHeir
 
-(* Member p takes the lock: to keep it, or for the duration of an entry.    *)
+(* Member p takes the lock, either for its application or for the duration  *)
+(* of an entry.                                                             *)
 Acquire(p) ==
     /\ holder = {} /\ p \in Range(places)
     /\ UNCHANGED <<roster, migrating, inherited>>
@@ -122,11 +138,12 @@ Acquire(p) ==
 (* Guarantees                                                               *)
 (****************************************************************************)
 
-(* One Place. Only members have places, and none has two.                   *)
+(* One Place. Only members of the group have a rank in the application's    *)
+(* list, and no member has two.                                             *)
 OnePlaceInv == Range(places) \subseteq Range(view) /\ Cardinality(Range(places)) = Len(places)
 
-(* One Event. Once a successor has joined, either it has the place or its   *)
-(* predecessor: never both, and never neither, unless it gives up.          *)
+(* One Event. Once a successor has joined, exactly one of the successor and *)
+(* its predecessor has the rank, unless the successor gives up.             *)
 OneEventStep ==
     \A c \in successors :
         \/ c[2] \in Range(view') => Cardinality({c[1], c[2]} \cap Range(places')) = 1
@@ -147,7 +164,9 @@ LockKeptProp == [][LockKeptStep]_vars
 (* Released. A process that has left does not keep the lock.                *)
 ReleasedInv == holder \subseteq Range(view)
 
-(* No Orphan. The lock passes only to a process that will know of it.       *)
+(* No Orphan. The lock passes only to a process that will know that it      *)
+(* holds it: the one whose application relies on the lock, or its           *)
+(* successor.                                                               *)
 NoOrphanStep == holder # {} /\ holder' # holder => holder' \subseteq (owner \cup SuccessorsOf(owner))'
 NoOrphanProp == [][NoOrphanStep]_vars
 
@@ -155,7 +174,7 @@ NoOrphanProp == [][NoOrphanStep]_vars
 (* The specification                                                        *)
 (****************************************************************************)
 
-(* P are the processes.                                                     *)
+(* Any step, where P is the set of all processes.                           *)
 MigrationNext(P) ==
     \/ \E old, new \in P : Announce(old, new) /\ Follow(migrating \cup {new})
     \/ \E c \in successors : c[2] \in Range(view) /\ HandOver(c[1]) /\ Follow(migrating)

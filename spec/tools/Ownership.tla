@@ -1,21 +1,27 @@
 ------------------------------ MODULE Ownership ------------------------------
 (****************************************************************************)
-(* Sessions: a service grants something to a holder, and hands it on when   *)
-(* the holder's session is over. That is a job here; an ephemeral key, a    *)
-(* lock and a leadership are held in the same way.                          *)
+(* Sessions: a service grants something to the holder of a session, and     *)
+(* passes it to another process when that session is over. Here the service *)
+(* grants a job. An ephemeral key, a lock and a leadership are held in the  *)
+(* same way.                                                                *)
 (*                                                                          *)
-(* A session is a group whose only member is the holder's process. The      *)
-(* group ends only after the lease of that process (Lease). The holder's    *)
-(* next process may join it again, and renew the session at the service.    *)
-(* The oldest member times the absence, and when that reaches the timeout,  *)
-(* reaps the session by an ordered update. The holder counts from the loss  *)
-(* of its lease, which is earlier, so it stops first. With a timeout of 0,  *)
-(* the session is that of one process. Clocks run at the same rate.         *)
+(* A session is a group whose only member is the holder's process. That     *)
+(* group ends only after the lease of the process has ended (see Lease).    *)
+(* The holder's next process may join the group again, and renew the        *)
+(* session at the service.                                                  *)
 (*                                                                          *)
-(* Updates are applied in one order and logged later (Recovery). A total    *)
-(* failure of the service loses those that are not logged, so a worker      *)
-(* begins only when its grant is. The attempts at the job are numbered.     *)
-(* Ordinary locks are not logged: GracePeriod has what replaces the log.    *)
+(* The oldest member of the service measures how long the holder is absent. *)
+(* When the absence reaches the session's timeout, that member reaps the    *)
+(* session: it ends the session with an ordered update. The holder counts   *)
+(* from the loss of its lease, which is earlier, so the holder stops        *)
+(* working first. With a timeout of 0, the session ends with its process.   *)
+(* Clocks run at the same rate.                                             *)
+(*                                                                          *)
+(* All members apply the updates in the same order, and log them later (see *)
+(* Recovery). A failure of all members loses the updates that are not       *)
+(* logged, so a worker begins only when its grant is logged. The attempts   *)
+(* at the job are numbered. Ordinary locks are not logged, and GracePeriod  *)
+(* says what protects them instead.                                         *)
 (*                                                                          *)
 (* Python: src/vsync/tools/members/keeping/keeper.py,                       *)
 (* src/vsync/tools/data/queue_claims.py, src/vsync/tools/locking/claims.py, *)
@@ -24,22 +30,23 @@
 EXTENDS Integers, FiniteSets
 
 CONSTANTS
-    Worker,        \* the holders, each with one session
+    Worker,        \* the processes that take the job, each with one session
     Nobody,        \* no worker
     Patient,       \* the workers whose sessions have a timeout other than 0
-    Ticks,         \* that timeout
-    Margin         \* by how much a worker may stop before that
+    Ticks,         \* the timeout of the sessions of the workers in Patient
+    Margin         \* how much earlier than its timeout a worker may stop
 
 VARIABLES
-    status,        \* of each worker: "leased", "unleased", "gone" or "rejoined"
+    status,        \* for each worker: "leased", "unleased", "gone" or "rejoined"
     work,          \* the attempt at which each worker works, or 0
-    doubt,         \* for how long each worker has not been leased, up to its timeout
-    applied,       \* the job as the members have it: holder, attempt, isDone
-    logged,        \* the same, in their logs
-    absence,       \* how long the oldest member has timed each absence, or Untimed
-    reaps,         \* the owners whose reaping is in flight
-    begun,         \* history: the attempts that were begun
-    missed         \* history: as doubt, but only the time in which the service was serving
+    doubt,         \* for each worker, how long it has been without a lease, up to its timeout
+    applied,       \* the state of the job at the members: holder, attempt, isDone
+    logged,        \* the state of the job in the members' logs
+    absence,       \* for each worker, how long the oldest member has seen it absent, or Untimed
+    reaps,         \* the workers for which a request to end their session is in flight
+    begun,         \* only for the guarantees: the numbers of the attempts that were begun
+    missed         \* only for the guarantees: like `doubt`, but counting only the time in which the service was
+                   \* serving
 
 holders == <<status, work, doubt, missed>>
 members == <<applied, logged, absence, reaps>>
@@ -91,9 +98,9 @@ Begin(p) ==
     /\ work' = [work EXCEPT ![p] = applied.attempt] /\ begun' = begun \cup {applied.attempt}
     /\ UNCHANGED <<status, doubt, missed, members>>
 
-(* Worker p stops, and releases the job (finished: `isDone`). It repeats    *)
-(* that if a restart has lost it. An attempt that was not begun gives its   *)
-(* number back.                                                             *)
+(* Worker p stops, and releases the job (finished: `isDone`). The worker    *)
+(* repeats the release if a restart has lost it. If the attempt was never   *)
+(* begun, the next attempt reuses its number.                               *)
 Settle(p, isDone) ==
     /\ status[p] \in {"leased", "unleased"} /\ applied.holder = p /\ (isDone => applied.attempt \in begun)
     /\ work' = [work EXCEPT ![p] = 0]
@@ -106,8 +113,9 @@ LoseLease(p) ==
     /\ status' = [status EXCEPT ![p] = "unleased"] /\ work' = [work EXCEPT ![p] = WorkAfter(p, 0)]
     /\ UNCHANGED <<doubt, missed, members, begun>>
 
-(* Worker p stops a little early. It counts from its last look at its       *)
-(* lease, and allows for a slow clock: together up to 7% of its timeout.    *)
+(* Worker p stops a little early. It counts its timeout from the last time  *)
+(* that it looked at its lease, and allows for a slow clock. Together these *)
+(* shorten the timeout by up to 7%.                                         *)
 StopEarly(p) ==
     /\ status[p] # "leased" /\ IsNearlyOver(p) /\ work' = [work EXCEPT ![p] = Interrupted(p)]
     /\ UNCHANGED <<status, doubt, missed, members, begun>>
@@ -121,19 +129,22 @@ RegainLease(p) ==
     /\ status[p] = "unleased" /\ Trust(p)
     /\ UNCHANGED <<work, members, begun>>
 
-(* The others exclude worker p, which may still run. A crash is the same.   *)
+(* The others exclude worker p, which may still run. A crash of the worker  *)
+(* is the same step.                                                        *)
 Fail(p) ==
     /\ status[p] \in {"unleased", "rejoined"} /\ status' = [status EXCEPT ![p] = "gone"]
     /\ UNCHANGED <<work, doubt, missed, members, begun>>
 
-(* Worker p joins again. The oldest member may not see this before the      *)
-(* process fails again. So the worker's doubt ends only with the renewal.   *)
+(* Worker p joins again. Its process may fail again before the oldest       *)
+(* member notices the join. So the worker's timeout continues to run until  *)
+(* the session is renewed.                                                  *)
 Rejoin(p) ==
     /\ IsGone(p) /\ p \in Patient /\ status' = [status EXCEPT ![p] = "rejoined"]
     /\ UNCHANGED <<work, doubt, missed, members, begun>>
 
-(* Worker p renews its session. After its timeout, a session continues only *)
-(* if it has not been reaped.                                               *)
+(* Worker p renews its session. If the timeout has already passed, that     *)
+(* succeeds only if the service has not ended the session, and is not about *)
+(* to.                                                                      *)
 Renew(p) ==
     /\ status[p] = "rejoined"
     /\ doubt[p] < Timeout(p) \/ (applied.holder = p /\ p \notin reaps)
@@ -141,9 +152,9 @@ Renew(p) ==
     /\ UNCHANGED <<work, applied, logged, reaps, begun>>
 
 (* n units of time pass (the service serves: `serves`). A worker counts all *)
-(* of it, and the members only that in which the service serves: no member  *)
-(* hangs, and there is a majority. They check that once a second, so a      *)
-(* shorter stall may count as serving.                                      *)
+(* of this time. The members count only the time in which the service       *)
+(* serves, which means that no member hangs and there is a majority. They   *)
+(* check that once a second, so a shorter stall may count as serving.       *)
 Tick(serves, n) ==
     /\ doubt' = [p \in Worker |-> IF status[p] = "leased" THEN 0 ELSE Later(p, doubt[p], n)]
     /\ work' = [p \in Worker |-> IF status[p] = "leased" THEN work[p] ELSE WorkAfter(p, doubt'[p])]
@@ -153,7 +164,8 @@ Tick(serves, n) ==
     /\ UNCHANGED <<status, applied, logged, reaps, begun>>
 
 (* The oldest member notices that worker p is gone, and begins to time its  *)
-(* absence. Whoever is the oldest member does this, from the state alone.   *)
+(* absence. Any member that becomes the oldest can do this, since it needs  *)
+(* only the replicated state.                                               *)
 Notice(p) ==
     /\ Watches(p) /\ IsGone(p) /\ absence[p] = Untimed /\ absence' = [absence EXCEPT ![p] = 0]
     /\ UNCHANGED <<holders, applied, logged, reaps, begun>>
@@ -164,8 +176,9 @@ Expire(p) ==
     /\ absence[p] = Timeout(p) /\ reaps' = reaps \cup {p} /\ absence' = [absence EXCEPT ![p] = Untimed]
     /\ UNCHANGED <<holders, applied, logged, begun>>
 
-(* The members apply a request to reap the session of worker p. Two members *)
-(* that were the oldest in turn may both have sent one.                     *)
+(* The members apply a request to reap the session of worker p. This ends   *)
+(* the session, and releases its job. The request may come twice, if two    *)
+(* members have been the oldest in turn.                                    *)
 Reap(p) ==
     /\ p \in reaps /\ reaps' \in {reaps \ {p}, reaps} /\ applied' = Released(p)
     /\ UNCHANGED <<holders, logged, absence, begun>>
@@ -208,15 +221,16 @@ DoneInv == applied.isDone => applied.attempt \in begun /\ applied.holder = Nobod
 StaysDoneProp == [][logged.isDone => logged'.isDone]_vars
 
 (* Riding Out. A worker that keeps the job is interrupted only when it has  *)
-(* been without a lease for its timeout, less the margin. Earlier times     *)
-(* without a lease do not count.                                            *)
+(* been without a lease for its timeout, less the margin. Earlier periods   *)
+(* without a lease do not add to that time.                                 *)
 RidingOutProp ==
     [][\A p \in Worker :
         IF status'[p] = "leased" THEN doubt'[p] = 0 /\ (work'[p] < work[p] => applied'.holder # p)
         ELSE work'[p] < work[p] => applied'.holder # p \/ doubt'[p] + Margin >= Timeout(p)]_vars
 
-(* Patience. A session is reaped only after its holder has been away for    *)
-(* the whole timeout while the service could have accepted a renewal.       *)
+(* Patience. The service ends a session only after its holder has been away *)
+(* for the whole timeout, counting only the time in which the service could *)
+(* have accepted a renewal.                                                 *)
 PatienceInv == \A p \in reaps : status[p] # "leased" /\ missed[p] = Timeout(p)
 
 (* Handing On. A job does not stay with a worker that stays gone.           *)

@@ -1,18 +1,23 @@
 ------------------------------ MODULE Prefetch -------------------------------
 (****************************************************************************)
-(* Prefetching: a process fetches a large item before it joins the group.   *)
+(* Prefetching: a process copies a large part of a service's state (an      *)
+(* item) before it joins the group, so that little is left to transfer at   *)
+(* the join.                                                                *)
 (*                                                                          *)
-(* It asks a member for a snapshot, and then for the changes since, and     *)
-(* applies them to a copy. That member keeps the changes that it has not    *)
-(* sent yet. If it is also the donor at the join, it transfers only those.  *)
+(* The joiner asks a member for a snapshot, and then for the changes since  *)
+(* the snapshot, and applies them to its copy. That member buffers the      *)
+(* changes that it has not sent yet, which we call the tail. If the same    *)
+(* member is the donor at the join, it transfers only the tail.             *)
 (*                                                                          *)
-(* The two ends do not agree on how far they got: either may give up at any *)
-(* time, and a member may still keep the changes of an earlier attempt. So  *)
-(* each attempt has a ticket, and the joiner takes the remaining changes    *)
-(* only for a complete copy with that ticket. Otherwise it joins again.     *)
+(* The two sides may disagree on how far they have got. Either may give up  *)
+(* at any time, and a member may still have the tail of an earlier attempt. *)
+(* So each attempt has a number, its ticket. The joiner accepts a tail only *)
+(* if it has a complete copy with the same ticket. Otherwise it joins       *)
+(* again.                                                                   *)
 (*                                                                          *)
-(* Updates and joins are in one order, so they are atomic steps here. Any   *)
-(* member may be asked, and any may be the donor. One that fails forgets.   *)
+(* All members see updates and joins in the same order, so these are atomic *)
+(* steps here. The joiner may ask any member, and any member may be the     *)
+(* donor. A member that fails loses its tail.                               *)
 (*                                                                          *)
 (* Needs: StateStream, for the transfer at the join.                        *)
 (* Python: src/vsync/tools/members/prefetch.py, replica.py                  *)
@@ -23,12 +28,12 @@ CONSTANT Member
 
 VARIABLES
     state,         \* the updates that the members have applied
-    kept,          \* what each member keeps for the joiner
-    phase,         \* the joiner: "out", "fetching", "joining" or "member"
-    ticket,        \* the number of the last attempt of its process
-    pieces,        \* the pieces of its own attempt that are on their way to it
-    copy,          \* what it has fetched, and under which ticket
-    replica        \* its state as a member
+    kept,          \* for each member: the ticket and the unsent changes (the tail) that it buffers for the joiner
+    phase,         \* the phase of the joiner: "out", "fetching", "joining" or "member"
+    ticket,        \* the number of the latest attempt to prefetch by the joiner's process
+    pieces,        \* the pieces of the state that are in flight to the joiner, for its current attempt
+    copy,          \* the data that the joiner has fetched, and the ticket of that attempt
+    replica        \* the joiner's state once it is a member
 
 vars == <<state, kept, phase, ticket, pieces, copy, replica>>
 
@@ -46,9 +51,17 @@ PrefetchTypeOK ==
 (****************************************************************************)
 KeepsChanges(m) == kept[m] # Nothing
 IsSending(m)    == kept[m] # Nothing /\ ~ kept[m].complete
+
+(* The joiner is still fetching, in the attempt for which member m buffers  *)
+(* changes.                                                                 *)
 IsAwaited(m)    == phase = "fetching" /\ kept[m].ticket = copy.ticket
+
 CopyAfterGiveUp == NoCopy
+
+(* The changes that member m has buffered belong to the same attempt as the *)
+(* joiner's copy.                                                           *)
 Fits(m)         == copy.ticket = kept[m].ticket
+
 AfterJoin(m)    == Nothing
 
 (****************************************************************************)
@@ -65,8 +78,9 @@ Update(u) ==
     /\ replica' = IF phase = "member" THEN Append(replica, u) ELSE replica
     /\ UNCHANGED <<phase, ticket, pieces, copy>>
 
-(* The joiner asks member m for a snapshot. The member takes its snapshot   *)
-(* and begins its tail in one step.                                         *)
+(* The joiner asks member m for a snapshot. The member takes the snapshot   *)
+(* and begins to buffer later changes in one step, so that no update is     *)
+(* missed.                                                                  *)
 Begin(m) ==
     /\ phase = "out"
     /\ phase' = "fetching" /\ ticket' = ticket + 1
@@ -77,18 +91,20 @@ Begin(m) ==
 
 (* Another task of the joiner's process, which tries to join the same       *)
 (* service, asks member m for a snapshot. A member knows a joiner only by   *)
-(* its address, so that attempt takes the place of what it has kept.        *)
+(* its address, so it drops the changes that it had buffered for the first  *)
+(* attempt.                                                                 *)
 Displace(m) ==
     /\ ticket' = ticket + 1
     /\ kept' = [kept EXCEPT ![m] = [Nothing EXCEPT !.ticket = ticket + 1]]
     /\ UNCHANGED <<state, phase, pieces, copy, replica>>
 
-(* The joiner fetches nothing. The member that it asks has just left, or    *)
-(* has no large item.                                                       *)
+(* The joiner fetches nothing. This happens if the member that it asks has  *)
+(* just left, or has no state that is large enough to prefetch.             *)
 Skip == phase = "out" /\ phase' = "joining" /\ UNCHANGED <<state, kept, ticket, pieces, copy, replica>>
 
-(* Member m sends the next piece (the last one: `last`). A piece has the    *)
-(* changes since the one before, until few are left.                        *)
+(* Member m sends the next piece (the last one: `last`). Each piece has the *)
+(* changes since the previous piece. When few changes are left, the member  *)
+(* sends an empty last piece, and buffers the rest until the join.          *)
 Send(m, last) ==
     /\ IsSending(m)
     /\ kept' = [kept EXCEPT ![m].tail = IF last THEN @ ELSE <<>>, ![m].complete = last]
@@ -103,21 +119,24 @@ Receive ==
     /\ phase' = IF Head(pieces).last THEN "joining" ELSE phase
     /\ UNCHANGED <<state, kept, ticket, replica>>
 
-(* The joiner gives up fetching. An answer is late or refused, or a change  *)
-(* ends otherwise at the copy.                                              *)
+(* The joiner gives up fetching. This happens if an answer is late or       *)
+(* refused, or if a change has a different outcome on the copy than it had  *)
+(* at the member.                                                           *)
 GiveUp ==
     /\ phase = "fetching"
     /\ phase' = "joining" /\ pieces' = <<>> /\ copy' = CopyAfterGiveUp
     /\ UNCHANGED <<state, kept, ticket, replica>>
 
-(* Member m forgets what it keeps for the joiner. The joiner has been       *)
-(* silent for long, or others have displaced it.                            *)
+(* Member m drops the changes that it has buffered for the joiner. This     *)
+(* happens if the joiner has been silent for too long, or if other joiners  *)
+(* have displaced it.                                                       *)
 Forget(m) ==
     /\ kept' = [kept EXCEPT ![m] = Nothing]
     /\ UNCHANGED <<state, phase, ticket, pieces, copy, replica>>
 
-(* The joiner tries to join, with member `donor` as its donor. A tail that  *)
-(* does not fit the copy leaves the process to join again.                  *)
+(* The joiner tries to join, with member `donor` as its donor. If the donor *)
+(* sends only buffered changes, and these belong to another attempt than    *)
+(* the joiner's copy, the joiner has to join again.                         *)
 Join(donor) ==
     /\ phase = "joining"
     /\ IF kept[donor].complete /\ ~ Fits(donor)
@@ -128,8 +147,9 @@ Join(donor) ==
     /\ UNCHANGED <<state, ticket, pieces>>
 
 (* The joiner rejects the tail of `donor`, drops its copy, and has to join  *)
-(* again. The tail fits, but a change in it ends otherwise at the copy, or  *)
-(* its transfer breaks.                                                     *)
+(* again. The tail (the buffered changes) belongs to the right attempt. But *)
+(* its transfer breaks, or one of its changes has a different outcome on    *)
+(* the copy than it had at the donor.                                       *)
 Reject(donor) ==
     /\ phase = "joining" /\ kept[donor].complete /\ Fits(donor)
     /\ kept' = [kept EXCEPT ![donor] = AfterJoin(donor)] /\ copy' = NoCopy

@@ -1,21 +1,22 @@
 ------------------------------ MODULE Recovery -------------------------------
 (****************************************************************************)
-(* A logged service: a group of the members of Durability, with their       *)
-(* disks, the watermarks, faults and an operator. It has no rules of its    *)
-(* own. Each step of a member is an action of Durability, whose parameters  *)
-(* come from here.                                                          *)
+(* A logged service as a whole: a group of the members of Durability, with  *)
+(* their disks, the watermarks, faults and an operator. This module has no  *)
+(* rules of its own. Each step of a member is an action of Durability,      *)
+(* whose parameters come from here. DurabilityDecisions defines the terms   *)
+(* mark, start, holder, covered view and lobby.                             *)
 (*                                                                          *)
-(* RecoveryGroup has the steps of a running group. This part has how        *)
-(* members enter it, how it restarts after all have failed, what can happen *)
-(* to disks and to the cluster, and the guarantees. Reads adds the callers, *)
-(* and refines Store.                                                       *)
+(* RecoveryGroup has the steps of a running group. This module adds how     *)
+(* members enter the group, how the group restarts after all members have   *)
+(* failed, what can happen to disks and to the cluster, and the guarantees. *)
+(* Reads adds the callers, and refines Store.                               *)
 (*                                                                          *)
 (* The cluster appears as two variables: the watermarks and the list of     *)
-(* nodes, as any node that acts has them. LoggedCluster ties them to        *)
+(* nodes, as every active node knows them. LoggedCluster connects them to   *)
 (* Lifecycle.                                                               *)
 (*                                                                          *)
-(* Not specified here: the settings nodes and prefer_availability, members  *)
-(* of older releases, and logs that are added to a running service.         *)
+(* The module leaves out the settings `nodes` and `prefer_availability`,    *)
+(* members of older releases, and logs that are added to a running service. *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 3.6 and 3.8; Skeen, Determining *)
 (* the Last Process to Fail, 1985. Both assume that logs are never lost.    *)
@@ -25,10 +26,10 @@ EXTENDS RecoveryGroup
 
 NoBackup == [node |-> 0, mark |-> NoMark, version |-> <<>>]
 
-(* A node that is down is one whose member waits, and takes no step. So the *)
-(* members begin as they are after Open. At first, the group has the        *)
-(* members `group`, and the watermark is at view `known.view[2]` of start   *)
-(* `known.view[1]`.                                                         *)
+(* A node that is down is modelled as a member that is waiting and takes no *)
+(* step. So all members begin in the state after Open. At first, the group  *)
+(* has the members `group`, and the watermark is at view `known.view[2]` of *)
+(* start `known.view[1]`.                                                   *)
 RecoveryInit ==
     /\ phase = [n \in Node |-> "waiting"] /\ fate = [n \in Node |-> ""] /\ replied = [n \in Node |-> 0]
     /\ log = [n \in Node |-> NoMark] /\ replica = log /\ writing = log
@@ -48,24 +49,28 @@ Load(n, version) == Set(data, n, version) /\ Set(inherited, n, Len(version))
 (* Restarting the group                                                     *)
 (****************************************************************************)
 
-(* Assumption. The clock is ahead of the number of every start and era so   *)
-(* far, even of one that nobody present knows of.                           *)
+(* The current time, from which a new era takes its number. We assume that  *)
+(* the clock is ahead of the number of every start of the group and every   *)
+(* era so far, even of one that nobody present knows of.                    *)
 Clock ==
     1 + Greatest({known.starts, known.era, list.era, forcedFrom, backup.mark.starts}
                     \cup {log[n].starts : n \in Node} \cup {replica[n].starts : n \in Node} \cup {a.view[1] : a \in answers})
 
-(* What a member learns in a lobby with the members Q. It has waited, and   *)
-(* no other node runs: the case in which the rules allow most.              *)
+(* What a member learns when the members Q wait together to restart the     *)
+(* group. We assume that it has waited for further members, and that no     *)
+(* other node is running, because the rules then allow the most.            *)
 Survey(Q, forced) ==
     [marks |-> [m \in Q |-> log[m]], known |-> known, list |-> list,
      running |-> Q, waited |-> TRUE, forced |-> forced, clock |-> Clock]
 
-(* An older copy is exposed, or found to lack nothing, if another member of *)
-(* its view is in the lobby with its log.                                   *)
+(* The nodes in Q whose logs are older copies, and can be checked against   *)
+(* the log of another member of the same view. The comparison either        *)
+(* exposes such a copy, or shows that it lacks nothing.                     *)
 Compared(Q) == {n \in rolledBack \cap Q : NodesIn(log[n]) \cap (Q \ lost) # {}}
 
-(* What remains if an era begins from the logs of the nodes Q. A log from   *)
-(* before a restore counts only if they have no other.                      *)
+(* The sequences of updates with which a new era may begin, if it begins    *)
+(* from the logs of the nodes Q. A log from before a restore counts only if *)
+(* these nodes have no other log.                                           *)
 VersionsAt(Q) ==
     LET logs == {m \in Q : log[m].starts > 0}
         own  == {m \in logs : ~ IsForeign(log[m], known)}
@@ -91,7 +96,8 @@ Create(n) ==
     /\ Install(n, 1, <<n>>, list) /\ group' = {n}
     /\ UNCHANGED <<inbox, sent, memory, disks, cluster, promised>>
 
-(* Member n gives its start the number `known'.starts`.                     *)
+(* Member n gives its start the number `known'.starts`. It does so by       *)
+(* raising the watermark that counts the starts of the group.               *)
 ClaimStart(n) ==
     /\ n \in group /\ Claim(n, known)
     /\ known' = [known EXCEPT !.starts = replica[n].starts]
@@ -117,8 +123,8 @@ CompareLog(n) ==
     /\ group' = IF phase'[n] = "refused" THEN group \ {n} ELSE group
     /\ UNCHANGED <<inbox, sent, memory, disks, cluster, promised>>
 
-(* Member n has created the group, or an older member has logged a view     *)
-(* with it.                                                                 *)
+(* Member n may begin to write its log. It has created the group, or an     *)
+(* older member has logged a view that contains n.                          *)
 IsIntroduced(n) == replica[n].nodes = <<n>> \/ HaveLogged(n) \ {n} # {}
 
 (* Member n begins to serve.                                                *)
@@ -128,19 +134,22 @@ Serve(n) == IsIntroduced(n) /\ Admit(n) /\ UNCHANGED <<ordering, memory, disks, 
 (* Faults                                                                   *)
 (****************************************************************************)
 
-(* The member at n ends, with its write in flight. The next one finds this  *)
-(* mark and version in the log.                                             *)
+(* The member at node n ends, and its write in flight is lost. The next     *)
+(* member at that node opens the log, and finds the updates `version` in    *)
+(* it, described by `mark`.                                                 *)
 Reopen(n, mark, version) ==
     /\ Open(n, mark) /\ Set(stored, n, version) /\ Load(n, <<>>)
     /\ group' = group \ {n} /\ Set(inbox, n, <<>>) /\ relisting' = relisting \ {n}
     /\ UNCHANGED <<sent, backup, list, answers, history, served, holders>>
 
-(* Member n stops. It may have crashed, or given up an attempt to enter.    *)
+(* Member n stops. It may have crashed, or given up an attempt to join or   *)
+(* restart the group.                                                       *)
 Crash(n) ==
     /\ phase[n] # "waiting" /\ Reopen(n, log[n], stored[n])
     /\ UNCHANGED <<known, forcing, lost, rolledBack>>
 
-(* The log of node n is lost. It may also be found to be damaged.           *)
+(* The log of node n is lost. If `damaged` is true, the next member finds a *)
+(* damaged log, and so knows of the loss.                                   *)
 LoseLog(n, damaged) ==
     /\ Reopen(n, [NoMark EXCEPT !.damaged = damaged], <<>>)
     /\ lost' = lost \cup {n} /\ rolledBack' = rolledBack \ {n}
@@ -158,8 +167,9 @@ PutBack(n, short) ==
     /\ lost' = lost \cup {n} /\ rolledBack' = IF short THEN rolledBack \ {n} ELSE rolledBack \cup {n}
     /\ UNCHANGED <<known, forcing>>
 
-(* The watermarks that nodes may have which have missed later raises. Views *)
-(* matter only by how they compare with those of the logs.                  *)
+(* The possible values of the watermarks at nodes that have missed later    *)
+(* raises. It is enough to try the views of the logs, because a watermark   *)
+(* matters only by how it compares with those.                              *)
 EarlierWatermarks ==
     LET views == {v \in {NoPosition, known.view} \cup {PositionOf(log[n]) : n \in Node} : ~ Before(known.view, v)}
     IN  {[known EXCEPT !.view = v, !.starts = s] : <<v, s>> \in {x \in views \X (0..known.starts) : x[1][1] <= x[2]}}
@@ -169,8 +179,8 @@ InDoubt(marks) ==
 
 (* All nodes restart, and the watermark is in doubt: it is now at view      *)
 (* `w.view[2]` of start `w.view[1]`, and the last known start is            *)
-(* `w.starts`. Too few have their data directories, so they know that the   *)
-(* watermarks w may be stale.                                               *)
+(* `w.starts`. Too few nodes still have their data directories, so they     *)
+(* know that their watermarks may be stale.                                 *)
 ForgetWatermarks(w) ==
     /\ \A n \in Node : phase[n] = "waiting"
     /\ known' = InDoubt(w)
@@ -184,9 +194,9 @@ ForgetWatermarks(w) ==
 (* group.                                                                   *)
 ForceRecovery(n, Q) == group = {} /\ Reload(n, Q, TRUE) /\ forcedFrom' = replica'[n].starts
 
-(* An operator forces a quorum of the nodes Q, which have the watermarks    *)
-(* w. Their members continue, even if the others had excluded them, and     *)
-(* have gone farther.                                                       *)
+(* An operator forces a quorum of the nodes Q, which have the watermarks w. *)
+(* The members at these nodes continue, even if the other nodes had         *)
+(* excluded them and have applied further updates.                          *)
 ForceQuorum(Q, w) ==
     /\ Q \subseteq list.listed /\ Q \cap Voters \notin {{}, Voters}
     /\ UNCHANGED <<members, memory, disks, answers, history, served, holders>>
@@ -212,7 +222,8 @@ Restore(n) ==
 (* The operator replaces a host                                             *)
 (****************************************************************************)
 
-(* What a node hears about the service, if the nodes `up` run.              *)
+(* What a node hears about the copies of the service's data, if the nodes   *)
+(* `up` are running. DurabilityDecisions explains the fields.               *)
 CopiesAmong(up) ==
     [logged  |-> known.view # NoPosition, states |-> group,
      latest  |-> {n \in up : Reaches(log[n], known)},
@@ -228,15 +239,16 @@ IsInSomeView(n) ==
     \E m \in group : \/ n \in NodesIn(replica[m])
                      \/ \E event \in Elements(inbox[m]) : event.kind = "view" /\ n \in Elements(event.nodes)
 
-(* Node n is added to the list, as a learner. If it was listed before, its  *)
-(* member of that time is gone.                                             *)
+(* Node n is added to the list, as a learner. If the node was listed        *)
+(* before, its earlier member must have left all views.                     *)
 AddNode(n) ==
     /\ n \notin list.listed /\ ~ IsInSomeView(n)
     /\ ChangeList([list EXCEPT !.listed = @ \cup {n}, !.learners = @ \cup {n}])
     /\ UNCHANGED <<members, lost, served, holders>>
 
 (* The learner n becomes a voter, even if it has waited for its log in      *)
-(* vain.                                                                    *)
+(* vain. A learner normally waits until it has written a log of the         *)
+(* service, but that wait has a time limit.                                 *)
 PromoteNode(n) ==
     /\ n \in list.learners /\ Promote(n, CopiesAmong(list.listed), TRUE)
     /\ ChangeList([list EXCEPT !.learners = @ \ {n}])
@@ -249,25 +261,31 @@ Unlist(n) ==
 (* The members whose logs reach the watermark.                              *)
 UpToDate == {n \in group : Reaches(log[n], known)}
 
-(* The service's nodes in the list l, as member m reports them. Unlike the  *)
-(* holders that a node hears of, they include a founder that has yet to     *)
-(* write its first log.                                                     *)
+(* The nodes in the list l that count in the service's quorums, as member m *)
+(* reports them. They include a founder that has yet to write its first     *)
+(* log, which the `holders` of CopiesAmong do not.                          *)
 ServiceNodes(m, l) == Counted(replica[m], l)
 
-(* Half would not do. Suppose that 1 and 2 confirm updates while the member *)
-(* at 3 is down, and that 2 is removed. The updates are then on one disk.   *)
+(* More than half of the service's nodes have the latest log. Exactly half  *)
+(* would not be enough. Suppose that nodes 1 and 2 confirm updates while    *)
+(* the member at 3 is down, and that 2 is then removed. The updates are now *)
+(* on only one disk.                                                        *)
 HasEnoughCopies(latest, nodes) == IsMajority(latest, nodes)
 
 Vouching(l) == {m \in UpToDate \cap l.listed : HasEnoughCopies(UpToDate, ServiceNodes(m, l))}
 
-(* Under the list l, the operator is told to keep the data directories of   *)
-(* the removed nodes: by the removal, and whenever the nodes are listed.    *)
+(* With the list l, the operator is warned to keep the data directories of  *)
+(* the removed nodes, because too few remaining nodes have the latest log.  *)
+(* The warning is printed at the removal, and whenever the operator lists   *)
+(* the nodes.                                                               *)
 MustKeep(l) == Vouching(l) = {}
 
-(* The holders after the running node n has agreed to its removal. If it    *)
-(* had the latest log, they include those that it has counted. But its      *)
-(* check overlooks a founder without a log. Then the latest version still   *)
-(* relies on the disk of n, if the operator is told to keep that.           *)
+(* The nodes on whose disks the latest confirmed version relies, after the  *)
+(* running node n has agreed to its own removal. If n had the latest log,   *)
+(* they include the nodes that n has counted in its check. But that check   *)
+(* overlooks a founder that has no log yet. In that case the version still  *)
+(* relies on the disk of n, provided that the operator is warned to keep    *)
+(* that disk.                                                               *)
 HoldersWithout(n, copies) ==
     LET counted   == IF copies.holders \subseteq {n} THEN copies.latest ELSE copies.holders
         staying   == holders \cap served \cap Voters
@@ -287,7 +305,7 @@ RemoveNode(n) ==
         /\ holders' = HoldersWithout(n, copies) /\ UNCHANGED lost
 
 (* Node n, which is down, is removed from the list. Nobody can check what   *)
-(* its log has, so that counts as a lost disk.                              *)
+(* its log contains, so the removal counts as the loss of a disk.           *)
 RemoveDownNode(n) ==
     /\ phase[n] = "waiting" /\ Unlist(n) /\ lost' = lost \cup {n}
     /\ UNCHANGED <<members, holders>>
@@ -296,26 +314,27 @@ RemoveDownNode(n) ==
 (* Assumptions                                                              *)
 (****************************************************************************)
 
-(* A watermark counts views, not updates. So the group does not restart     *)
-(* from an older copy within the view of the watermark, unless another      *)
-(* member of that view is there with its log. Nothing else could show what  *)
-(* the copy lacks.                                                          *)
+(* We assume that the group does not restart from an older copy of a log    *)
+(* that ends in the watermark's own view. A watermark counts views and not  *)
+(* updates, so it cannot show what such a copy lacks. The exception is a    *)
+(* restart at which another member of that view is present with its log.    *)
 NoHiddenRollback == \A n \in rolledBack : phase[n] = "restarting" => PositionOf(log[n]) # known.view
 
-(* If the watermarks are lost altogether, the log of some voter shows that  *)
-(* the service is not new.                                                  *)
+(* We assume that if the watermarks are lost altogether, the log of some    *)
+(* voter still shows that the service is not new.                           *)
 SomethingLeft ==
     known.starts = 0 /\ Latest # <<>> => \E n \in Voters : Shorter([starts |-> 1, view |-> 1, updates |-> 0], log[n])
 
-(* While the watermarks are lost or in doubt, no log is an older copy, and  *)
-(* none is from before the last era, unless an operator gives data up.      *)
+(* We assume that the logs are reliable while the watermarks are lost or    *)
+(* may be stale. No log is then an older copy, or from before the last era. *)
+(* This is not required while an operator is giving up data.                *)
 LogsCanVouch ==
     ~ IsTrusted(known) /\ ~ IsForced =>
         /\ Latest # <<>> => rolledBack = {}
         /\ \A n \in Node : log[n].starts = 0 \/ log[n].starts >= forcedFrom
 
-(* Before an operator gives data up, the members that are not to continue   *)
-(* have ended.                                                              *)
+(* We assume that before an operator forces a new era, the members that are *)
+(* not meant to continue have ended.                                        *)
 EvictedHaveEnded ==
     IsForced => \A n \in Node \ group : phase[n] \in {"waiting", "refused"} \/ replica[n].starts >= forcedFrom
 
@@ -333,7 +352,8 @@ Copies == {n \in Node \ lost : IsPrefix(Latest, stored[n])}
 DurableInv == ~ IsForced => \A n \in group : phase[n] = "serving" => IsPrefix(Latest, data[n])
 
 (* On Half. At least half of the holders have the confirmed updates in      *)
-(* their logs, or had them until those were lost.                           *)
+(* their logs, or had them until those were lost. The holders are the nodes *)
+(* on whose disks the service relies.                                       *)
 OnHalfInv == ~ IsForced => IsHalf(Copies \cup lost, holders)
 
 (* No Silent Weakening. Unless the operator is told to keep the directories *)
@@ -351,15 +371,16 @@ NoOverwritingInv ==
 
 MayRestartAmong(Q) == \E survey \in {Survey(Q, FALSE)} : \E n \in Q : Restarts(n, survey)
 
-(* Majority Restarts. Once a view is covered, any majority of the holders   *)
-(* with their logs can restart the group without an operator, as long as    *)
-(* the watermarks are kept.                                                 *)
+(* Majority Restarts. Once the watermark has reached some view, any         *)
+(* majority of the nodes with a log can restart the group without an        *)
+(* operator. They must still have their logs, and the watermarks must not   *)
+(* be lost.                                                                 *)
 MajorityRestartsInv ==
     group = {} /\ known.view # NoPosition /\ ~ IsForced =>
         \A Q \in SUBSET (holders \ lost) : IsMajority(Q, holders) => MayRestartAmong(Q)
 
-(* No Refusal. No joiner is refused for its log, as long as the watermarks  *)
-(* are kept and no data is given up.                                        *)
+(* No Refusal. No joiner is refused because of its log, as long as the      *)
+(* watermarks are not lost and no data is given up.                         *)
 NoRefusalInv == \A n \in Node : phase[n] # "refused"
 
 (****************************************************************************)
@@ -381,7 +402,8 @@ Operating(n) ==
     \/ AddNode(n) \/ PromoteNode(n) \/ RemoveNode(n) \/ RemoveDownNode(n) \/ Restore(n)
     \/ \E Q \in SUBSET Node : ForceRecovery(n, Q)
 
-(* All steps but the multicast of an update, which Reads joins with a call. *)
+(* All steps except the multicast of an update. Reads combines that         *)
+(* multicast with a client's call.                                          *)
 ServiceStep ==
     \/ \E n \in Node : Entering(n) \/ Working(n) \/ Failing(n) \/ Operating(n)
     \/ \E Q \in SUBSET Node : Shrink(Q)

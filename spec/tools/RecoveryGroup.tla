@@ -1,18 +1,22 @@
 ---------------------------- MODULE RecoveryGroup ----------------------------
 (****************************************************************************)
 (* The part of Recovery in which a logged service runs. Each member is the  *)
-(* machine of Durability. This module gives it its inputs: the events of a  *)
-(* virtually synchronous group, a disk, and the watermarks.                 *)
+(* state machine of Durability. This module supplies its inputs: the events *)
+(* of a virtually synchronous group, a disk, and the watermarks.            *)
+(* DurabilityDecisions defines the terms mark, start, holder and covered    *)
+(* view.                                                                    *)
 (*                                                                          *)
 (* Updates are ABCASTs that need not be uniform. All members get them in    *)
-(* one order until a view ends. The flush then keeps what some survivor has *)
-(* applied, and may drop or reorder the rest. So an excluded member may     *)
-(* have applied and logged updates that the survivors never get, or get in  *)
-(* another order. It may also go on running.                                *)
+(* the same order until a view ends. The flush then retains the updates     *)
+(* that some survivor has applied, and may drop or reorder the rest. So an  *)
+(* excluded member may have applied and logged updates that the survivors   *)
+(* never get, or get in another order. That member may also continue to     *)
+(* run.                                                                     *)
 (*                                                                          *)
-(* A member answers an update once it has logged it in a covered view. An   *)
-(* answer travels outside the multicasts, and names its view. What all      *)
-(* members of a view have answered is confirmed.                            *)
+(* A member answers an update once it has logged the update, and the        *)
+(* watermark has reached its view. An answer is sent outside the            *)
+(* multicasts, and names its view. An update is confirmed when all members  *)
+(* of a view have answered it.                                              *)
 (*                                                                          *)
 (* Part of: Recovery.                                                       *)
 (* Needs: GroupService; Abcast, in which even an excluded site keeps to the *)
@@ -24,27 +28,27 @@ EXTENDS Durability
 CONSTANT Founders  \* the nodes of the first list
 
 VARIABLES
-    group,         \* the nodes whose members run, and are in the latest view: seen by no node
-    inbox,         \* for each member, the events that it has yet to take
+    group,         \* the nodes whose members are running and in the latest view; no node knows this set
+    inbox,         \* for each member, the events that it has yet to handle
     sent,          \* the updates that have been multicast
-    data,          \* the version in its memory: a sequence of updates
-    inherited,     \* how many of those it had when its view began
-    stored,        \* the version in its log
+    data,          \* for each member, the sequence of updates in its memory; such a sequence is called a version
+    inherited,     \* for each member, how many updates it had when its view began
+    stored,        \* for each member, the sequence of updates in its log
     answers,       \* the answers that members have sent
-    known,         \* the watermarks whose raises are complete, as a node that acts has them
+    known,         \* the watermarks after their last complete raises, which every active node knows
     list,          \* the list of nodes
-    relisting,     \* the members that have yet to learn of its last change
+    relisting,     \* the members that have yet to learn of the last change of the list
     backup         \* a copy of some log, which an operator has made
 
-\* No node sees these. They say what has been promised, in the terms of Store.
+\* No node sees the following variables. They record what the service has promised, in the terms of Store.
 VARIABLES
     history,       \* the confirmed versions, oldest first; each lists its updates
     served,        \* the founders, and the members of the covered views of this era
-    holders,       \* the nodes on whose disks the latest version relies
-    forcedFrom,    \* the least start of the last era that an operator has ordered; 0 before the first
-    remaining,     \* the versions with which that era may begin; none once it has
-    lost,          \* the nodes whose logs are lost or put back, and not yet written again
-    rolledBack     \* those of them whose logs are older copies, which nothing has exposed
+    holders,       \* the nodes on whose disks the latest confirmed version relies
+    forcedFrom,    \* the lowest start number of the last era that an operator has ordered; 0 before the first
+    remaining,     \* the versions with which that era may begin; empty once it has begun
+    lost,          \* the nodes whose logs were lost or replaced by an older copy, and not yet written again
+    rolledBack     \* the nodes in `lost` whose logs are older copies that nobody has recognized as such
 
 ordering == <<group, inbox, sent>>
 memory   == <<data, inherited>>
@@ -80,14 +84,15 @@ AgreedView(n) ==
         last   == IF places = {} THEN replica[n] ELSE inbox[n][Greatest(places)]
     IN  [view |-> last.view, nodes |-> last.nodes]
 
-(* The version that member n will have when it has taken all its events.    *)
+(* The sequence of updates that member n will have when it has handled all  *)
+(* events in its inbox.                                                     *)
 Incoming(n) ==
     LET after[i \in 0..Len(inbox[n])] ==
             IF i = 0 THEN data[n] ELSE after[i - 1] \o (IF inbox[n][i].kind = "updates" THEN inbox[n][i].ids ELSE <<>>)
     IN  after[Len(inbox[n])]
 
-(* The last events of the inbox of n, as far as they are updates that no    *)
-(* member in Q has taken.                                                   *)
+(* The updates at the end of the inbox of member n that no member in Q has  *)
+(* applied yet. A flush may drop or reorder them.                           *)
 Unsettled(n, Q) ==
     LET IsOpen(m, k) == k <= Len(inbox[m]) /\ \A i \in (Len(inbox[m]) - k + 1)..Len(inbox[m]) : inbox[m][i].kind = "updates"
         count        == Greatest({k \in 0..Len(inbox[n]) : \A m \in Q : IsOpen(m, k)})
@@ -109,7 +114,7 @@ Flush(Q) ==
                 IN  inbox' = [n \in Node |-> IF n \in Q THEN Prefix(inbox[n], Len(inbox[n]) - Len(open)) \o ending
                                              ELSE inbox[n]]
 
-(* The update u is multicast, and gets its place in the order.              *)
+(* The update u is multicast, and gets its position in the order.           *)
 Order(u) ==
     /\ u \notin sent /\ \E n \in group : phase[n] = "serving"
     /\ sent' = sent \cup {u} /\ inbox' = ToGroup(Updates(<<u>>))
@@ -122,7 +127,8 @@ Shrink(Q) ==
     /\ Flush(Q)
     /\ UNCHANGED <<members, memory, disks, cluster, promised>>
 
-(* Member n multicasts the era of a forced quorum.                          *)
+(* Member n multicasts the era of a forced quorum. All members begin the    *)
+(* new era when they deliver that message.                                  *)
 SendEra(n) ==
     /\ n \in group /\ phase[n] = "serving" /\ inbox[n] = <<>> /\ NeedsEra(replica[n], list)
     /\ inbox' = ToGroup(NewEra(list.era))
@@ -159,7 +165,8 @@ FinishWrite(n) ==
     /\ lost' = lost \ {n} /\ rolledBack' = rolledBack \ {n}
     /\ UNCHANGED <<ordering, memory, backup, cluster, promised>>
 
-(* The nodes that can tell member n that they have logged its view.         *)
+(* The nodes in the view of member n that have logged this view, or a later *)
+(* view since the same restart of the group.                                *)
 HaveLogged(n) == {m \in NodesIn(replica[n]) : log[m].starts = replica[n].starts /\ log[m].view >= replica[n].view}
 
 (* Member n begins to raise the watermark to its view.                      *)
@@ -167,20 +174,24 @@ StartRaise(n) ==
     /\ Raise(n, list, HaveLogged(n))
     /\ UNCHANGED <<ordering, memory, disks, cluster, promised>>
 
-(* A raise completes only at a site that is not excluded (see Watermarks),  *)
-(* and not being removed (see NodeRemoval). A new list reaches the member   *)
-(* before the answer to a later raise.                                      *)
+(* Member n can complete its raise of the watermark. Its site must not be   *)
+(* excluded (see Watermarks), and its node must not be in the course of     *)
+(* removal (see NodeRemoval). It must also know the latest list of nodes,   *)
+(* because a new list reaches a member before the answer to a later raise.  *)
 MayFinishRaise(n) == n \in group /\ n \in list.listed /\ n \notin relisting
 
-(* The remaining version from which this one has grown; its later updates   *)
-(* have yet to be confirmed. If there is none, that is a fault of the       *)
-(* protocol, and no step of Store.                                          *)
+(* The version with which a forced era begins: the longest version in       *)
+(* `remaining` that is a prefix of the given one. The later updates have    *)
+(* yet to be confirmed. If no such version exists, the protocol has a bug,  *)
+(* and the result is no step of Store.                                      *)
 Origin(version) ==
     LET lengths == {Len(v) : v \in {w \in remaining : IsPrefix(w, version)}}
     IN  IF lengths = {} THEN version ELSE Prefix(version, Greatest(lengths))
 
-(* From now on, the latest version relies on the listed voters that have    *)
-(* had a member. An era that an operator has ordered begins here.           *)
+(* Records on whose disks the latest confirmed version relies, now that the *)
+(* watermark has reached the view of this mark. These are the listed voters *)
+(* that have had a member. If an operator has ordered a new era, it begins  *)
+(* in this step.                                                            *)
 Rely(mark, version) ==
     \E begins \in {IsForced /\ mark.starts >= forcedFrom} :
         /\ served' = (IF begins THEN {} ELSE served) \cup (NodesIn(mark) \cap list.listed)
@@ -201,36 +212,43 @@ FinishRaise(n) ==
 (* Answering                                                                *)
 (****************************************************************************)
 
-(* A member that has taken updates from a flush is at a site that has left  *)
-(* the view. Its answers must not name that view: they would count together *)
-(* with those of an excluded member, which has another order.               *)
+(* Member n may send an answer that names its current view. It must not if  *)
+(* it has already applied updates from the flush that ends this view. Its   *)
+(* answers would then count together with those of an excluded member,      *)
+(* which may have the updates in another order.                             *)
 NamesItsView(n) == inbox[n] # <<>> /\ Head(inbox[n]).kind = "view" => ~ Head(inbox[n]).late
 
 AnswerOf(n, k) ==
     [from |-> n, view |-> PositionOf(replica[n]), nodes |-> NodesIn(replica[n]),
      version |-> Prefix(data[n], k), inherited |-> inherited[n]]
 
-(* All members of the view of answer a have sent one in that view for which *)
-(* Has is true.                                                             *)
+(* Each member of the view of answer a has sent an answer in that view      *)
+(* whose updates satisfy Has. `all` is the set of answers so far.           *)
 AllAnswered(all, a, Has(_)) == \A m \in a.nodes : \E b \in all : b.from = m /\ b.view = a.view /\ Has(b.version)
 
-(* What the answer a confirms. Its view is covered, so all members have     *)
-(* logged at least what they had when it began.                             *)
+(* The sequence of updates that the answer a confirms, together with the    *)
+(* answers in `all`. These are the updates that all members of its view     *)
+(* have answered. They include at least the updates from before that view,  *)
+(* because all members logged those before the watermark was raised to the  *)
+(* view.                                                                    *)
 Confirmed(all, a) ==
     LET IsCommon(k) == AllAnswered(all, a, LAMBDA version : IsPrefix(Prefix(a.version, k), version))
     IN  Prefix(a.version, Greatest({a.inherited} \cup {k \in (a.inherited + 1)..Len(a.version) : IsCommon(k)}))
 
-(* The history after a version is confirmed. The last case is a fault of    *)
-(* the protocol, and no step of Store.                                      *)
+(* The history after this version has been confirmed. In the last case, the *)
+(* version conflicts with the history. That would be a bug of the protocol, *)
+(* and is no step of Store.                                                 *)
 Extended(version) ==
     CASE IsPrefix(version, Latest) -> history
       [] IsPrefix(Latest, version) -> history \o [k \in 1..(Len(version) - Len(Latest)) |-> Prefix(version, Len(Latest) + k)]
       [] OTHER                     -> Append(history, version)
 
-(* Member n answers its first k updates. The code may send the answer after *)
-(* it has installed the next view. If the earlier view was covered, that is *)
-(* as if it had installed the next one later. Otherwise it waits until a    *)
-(* later view is covered, and so answers updates that it has inherited.     *)
+(* Member n answers its first k updates. In the code, a member may send the *)
+(* answer after it has installed the next view. If the watermark had        *)
+(* reached the earlier view, that is the same as installing the next view   *)
+(* later. Otherwise the member waits until the watermark reaches a later    *)
+(* view, and then answers the updates as part of the state with which that  *)
+(* view began.                                                              *)
 Answer(n, k) ==
     /\ k \in inherited[n]..Len(data[n]) /\ NamesItsView(n)
     /\ Acknowledge(n, replica[n].starts, replica[n].view, k)

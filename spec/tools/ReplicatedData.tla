@@ -1,17 +1,21 @@
 --------------------------- MODULE ReplicatedData ----------------------------
 (****************************************************************************)
-(* Replicated data without a log. All members apply the updates in one      *)
+(* Replicated data without a log. All members apply the updates in the same *)
 (* order, each at its own pace. A call has one of these kinds:              *)
 (*                                                                          *)
-(* "update" returns when all members have applied it, and "send" at once.   *)
-(* "plain" reads one replica: the caller's own, or any by a request. So do  *)
-(* current() and a read that is sent by ABCAST.                             *)
-(* "linearizable" then waits until all members have what it has read.       *)
-(* "local" is a look at item.data, which may be arbitrarily old.            *)
+(* - "update" returns when all members have applied it.                     *)
+(* - "send" is an update that returns at once.                              *)
+(* - "plain" reads one replica: the caller's own, or that of any member by  *)
+(*   a request. current() and a read that is sent by ABCAST are also of     *)
+(*   this kind.                                                             *)
+(* - "linearizable" reads one replica, and then waits until all members     *)
+(*   have the updates that it has read.                                     *)
+(* - "local" is a look at item.data, which may be arbitrarily old.          *)
 (*                                                                          *)
-(* A version is a number of updates. What a read returns or raises is a     *)
-(* function of its version. AsyncUpdates has the updates by CBCAST,         *)
-(* Replicas those that raise, and Reads the services with a log.            *)
+(* A version is the number of updates that a replica has applied. What a    *)
+(* read returns or raises depends only on its version. Other modules        *)
+(* specify updates by CBCAST (AsyncUpdates), updates that raise an          *)
+(* exception (Replicas), and services with a log (Reads).                   *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, section 3.6.                             *)
 (* Needs: uniform ABCAST, GroupRpc, Lease, ViewChecks.                      *)
@@ -45,25 +49,33 @@ Returned     == {c \in DOMAIN calls : calls[c].hasReturned}
 (* Decisions                                                                *)
 (****************************************************************************)
 
-(* Member m was not yet excluded when the call began. A lease shows that by *)
-(* clocks. A view check or a multicast shows it without them.               *)
+(* Member m had not been excluded when the call began. A lease proves that  *)
+(* with the help of clocks. A view check or a multicast proves it without   *)
+(* clocks.                                                                  *)
 HasLease(m, call)    == m \notin call.excluded
 PassesCheck(m, call) == m \notin call.excluded
 
 (* The replica of m has all that the caller has sent before.                *)
 IsDrained(m, call) == call.sent \subseteq UpdatesIn(applied[m])
 
-(* A linearizable read takes a lease too, but must not rely on it.          *)
+(* Member m may read its replica for this call. Except for a local read,    *)
+(* the replica must have the caller's earlier updates. A plain read at the  *)
+(* caller needs a lease, and a read at another member needs a view check.   *)
+(* In the code, a linearizable read takes a lease too, but must not rely on *)
+(* it.                                                                      *)
 MayRead(m, call) ==
     IF call.kind = "local" THEN m = call.by
     ELSE /\ IsDrained(m, call)
          /\ IF m = call.by THEN call.kind = "plain" => HasLease(m, call) ELSE PassesCheck(m, call)
 
-(* All members have version k. A caller learns that from the replies to its *)
-(* update, or to a barrier. It stays true, so a member may remember it.     *)
+(* All members have version k. A caller learns this from the replies to its *)
+(* update, or to a barrier. The fact stays true, so a member may remember   *)
+(* it.                                                                      *)
 IsEverywhere(k) == \A m \in view : applied[m] >= k
 
-(* That includes a read that raises: a KeyError can show a deletion.        *)
+(* This call returns only when all members have the version that it shows.  *)
+(* A linearizable read waits even if it raises an exception, because a      *)
+(* KeyError can reveal a deletion.                                          *)
 WaitsForAll(call) == call.kind \in {"update", "linearizable"}
 
 (* A joiner gets all updates that come before its first view.               *)
@@ -81,20 +93,22 @@ Call(p, kind, raises) ==
     /\ raises => kind \in ReadKinds
     /\ calls' = Append(calls,
             [by |-> p, kind |-> kind, raises |-> raises, hasReturned |-> kind = "send",
-             versions |-> {},                              \* those found for it; in the end, the one that it shows
-             oldest |-> confirmed, excluded |-> excluded,  \* as they are at its beginning
+             versions |-> {},                              \* the versions that were read for the call; once it has
+                                                           \* returned, the one it shows
+             oldest |-> confirmed, excluded |-> excluded,  \* their values when the call begins
              sent |-> {c \in DOMAIN calls : calls[c].by = p /\ calls[c].kind = "send"}])
     /\ UNCHANGED <<replicas, confirmed>>
 
-(* Member m applies the update c. The first to do so fixes its place.       *)
+(* Member m applies the update c. The first member to apply an update fixes *)
+(* its position in the order.                                               *)
 Apply(m, c) ==
     /\ m \in view \cup excluded /\ calls[c].kind \in Writes /\ c \notin UpdatesIn(applied[m]) /\ IsDrained(m, calls[c])
     /\ IF applied[m] < Len(order) THEN order[applied[m] + 1] = c /\ UNCHANGED <<order, calls>>
        ELSE order' = Append(order, c) /\ calls' = [calls EXCEPT ![c].versions = {Len(order')}]
     /\ applied' = [applied EXCEPT ![m] = @ + 1] /\ UNCHANGED <<view, excluded, confirmed>>
 
-(* Member m reads its replica for the call c. After a failure, a cohort may *)
-(* repeat that, even if the call has returned.                              *)
+(* Member m reads its replica for the call c. After a failure, another      *)
+(* member may take over and repeat the read, even if the call has returned. *)
 Read(m, c) ==
     /\ m \in view \cup excluded /\ calls[c].kind \in ReadKinds /\ MayRead(m, calls[c])
     /\ calls' = IF c \in Returned THEN calls ELSE [calls EXCEPT ![c].versions = @ \cup {applied[m]}]
@@ -136,8 +150,9 @@ LinearizableInv ==
     /\ AllShown({"update", "linearizable"}, LAMBDA call, k : k >= call.oldest)
     /\ \A c \in Returned : calls[c].kind = "update" => \E k \in DOMAIN order : order[k] = c /\ calls[c].versions = {k}
 
-(* Fresh Reads. Nor does a plain read. But it may show more than a later    *)
-(* read at another member.                                                  *)
+(* Fresh Reads. A plain read shows no older version than an update or a     *)
+(* linearizable read that had ended before it began. But it may show a      *)
+(* newer version than a later read at another member.                       *)
 FreshReadsInv == AllShown({"plain"}, LAMBDA call, k : k >= call.oldest)
 
 (* Read Your Writes. A read shows all that its caller has sent before.      *)

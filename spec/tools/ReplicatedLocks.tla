@@ -1,29 +1,34 @@
 --------------------------- MODULE ReplicatedLocks ---------------------------
 (****************************************************************************)
-(* The locks of Transactions over Abcast. Transactions assumes that all     *)
-(* members get the requests in one order. Here each member has its own      *)
-(* table of locks, and gets the requests as Abcast delivers them, also      *)
-(* while it is being excluded.                                              *)
+(* The locks of Transactions, running on top of Abcast. Transactions        *)
+(* assumes that all members get the requests in the same order. Here each   *)
+(* member has its own table of locks, and gets the requests as Abcast       *)
+(* delivers them, even while the member is being excluded.                  *)
 (*                                                                          *)
-(* A member takes a grant from its own table, and nobody checks a commit    *)
-(* against the locks. So a grant must bind the survivors, even if its       *)
-(* member is excluded right after it. That is why a request is a uniform    *)
-(* ABCAST, although the update of a logged Map is a plain one.              *)
+(* A member learns of a grant from its own table, and nobody checks a       *)
+(* commit against the locks. So the survivors must agree with a grant, even *)
+(* if its member is excluded right afterwards. That is why a request for a  *)
+(* lock is a uniform ABCAST, although the update of a logged Map is a plain *)
+(* ABCAST.                                                                  *)
 (*                                                                          *)
-(* With a plain one, an update is lost as follows. S multicasts two updates *)
-(* of a Map, the second before the first has its number. Their numbers      *)
-(* reach only A. A delivers both, and then asks for the lock, just ahead of *)
-(* B. It gets the lock, reads, and commits. Now S and A are excluded. The   *)
-(* request of A names only the second update, so no survivor learns the     *)
-(* number of the first. The flush delivers that update after all that has a *)
-(* number, and the request of A, which it has caused, later still. So B     *)
-(* gets the lock, and reads before the commit of A arrives. Logs do not     *)
-(* prevent this, since that commit is in all of them.                       *)
+(* If the request were a plain ABCAST, an update could be lost as follows.  *)
+(* S multicasts two updates of a Map, the second before the first has its   *)
+(* number in the total order. The numbers reach only A. A delivers both     *)
+(* updates, and then asks for the lock, just ahead of B. A gets the lock,   *)
+(* reads, and commits. Now S and A are excluded. The request of A names     *)
+(* only the second update, so no survivor learns the number of the first.   *)
+(* The flush delivers the first update after all messages that have a       *)
+(* number. It delivers the request of A later still, because that request   *)
+(* causally follows the update. So B gets the lock, and reads before the    *)
+(* commit of A arrives. Logs do not prevent this, since that commit is in   *)
+(* all of them.                                                             *)
 (*                                                                          *)
 (* Each member runs at most one transaction, which reads one key and writes *)
-(* it. The value is the sequence of its writers, so it shows a lost update. *)
+(* it. The value of the key is the sequence of its writers, which reveals a *)
+(* lost update.                                                             *)
 (*                                                                          *)
-(* Left out: clients, nested transactions, aborts, joins and restarts.      *)
+(* The module leaves out clients, nested transactions, aborts, joins and    *)
+(* restarts.                                                                *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, section 3.11.                            *)
 (* Builds on: Abcast, Transactions.                                         *)
@@ -32,7 +37,7 @@
 EXTENDS Abcast
 
 VARIABLES
-    bodies,        \* for each member, what its multicasts say, in their order
+    bodies,        \* for each member, the contents of its multicasts, in the order of sending
     table,         \* for each member, the locks that are held, and the requests that wait
     written,       \* for each member, the values that it has applied and may have logged
     stage,         \* for each member, how far its transaction is
@@ -40,7 +45,8 @@ VARIABLES
 
 locking == <<bodies, table, written, stage, found>>
 
-(* Only its decisions are used, and they get the table as an argument.      *)
+(* We use only the operators of Transactions that get the lock table as an  *)
+(* argument, so its variables can have any value.                           *)
 Locks == INSTANCE Transactions WITH held <- {}, waiting <- <<>>
 
 LockOf(p) == Locks!Lock(<<p>>, <<"key">>, TRUE, FALSE, 0)
@@ -51,17 +57,18 @@ Body(entry, value) == [entry |-> entry, value |-> value]
 (* Decisions                                                                *)
 (****************************************************************************)
 
-(* The multicast of a request to this entry. An "update" is one of a logged *)
-(* Map of the same service.                                                 *)
+(* The primitive with which a request to this entry is sent. An "update" is *)
+(* a write to a logged Map of the same service, and is a plain ABCAST. The  *)
+(* requests of transactions are uniform.                                    *)
 KindOf(entry) == IF entry = "update" THEN "abcast" ELSE "uniform"
 
 IsGranted(p) == LockOf(p) \in table[p][1]
 
 ValueAt(p) == IF written[p] = <<>> THEN <<>> ELSE written[p][Len(written[p])]
 
-(* All members of the view of p have answered its commit. An answer names   *)
-(* the last view that its sender knows, so none reaches a member that this  *)
-(* view excludes.                                                           *)
+(* All members of the view of p have answered the commit of p. Each answer  *)
+(* names the last view that its sender knows. So p gets no answer from a    *)
+(* member that already knows of a view without p.                           *)
 IsAnswered(p) ==
     \A q \in Members(CurrentView(p)) :
         known[q] = current[p] /\ Append(found[p], p) \in Range(written[q])
@@ -114,8 +121,9 @@ Commit(p) == Move(p, "holding", "committing") /\ Post(p, "commit", Append(found[
 (* The commit of p returns, and p releases the lock.                        *)
 End(p) == Move(p, "committing", "committed") /\ IsAnswered(p) /\ Post(p, "end", <<>>)
 
-(* With each step of Abcast at p: the member serves what is delivered, and  *)
-(* frees the locks of those that a new view lacks.                          *)
+(* How the lock table of member p changes with each step of Abcast at p.    *)
+(* The member serves the request that it delivers. When it installs a view, *)
+(* it frees the locks of the members that are not in that view.             *)
 Follows(p) ==
     /\ IF history'[p] = history[p] THEN UNCHANGED <<table, written>>
        ELSE \E e \in {history'[p][Len(history'[p])]} :

@@ -1,20 +1,25 @@
 ------------------------------- MODULE Rollout -------------------------------
 (****************************************************************************)
-(* A tool is added to a running service, node by node.                      *)
+(* A tool, such as a map or a lock table, is added to a running service by  *)
+(* upgrading its nodes one by one.                                          *)
 (*                                                                          *)
-(* A joiner that has the tool, and gets no state for it, keeps it pending:  *)
-(* nothing changes it. The oldest member asks who has it, and enables it by *)
-(* a GBCAST that counts only in the view in which all have said so. Views   *)
-(* and GBCASTs are in one order, so they are atomic steps here.             *)
+(* If a joiner has the new tool, but gets no state for it, the tool is      *)
+(* pending there: it accepts no updates. The oldest member asks which       *)
+(* members have the tool. If all have it, that member enables the tool with *)
+(* a GBCAST, which counts only if the view has not changed meanwhile. All   *)
+(* members see views and GBCASTs in the same order, so these are atomic     *)
+(* steps here.                                                              *)
 (*                                                                          *)
 (* A logged service also restarts after all its members have failed. Its    *)
 (* log says whether the tool is enabled, so that one upgraded node cannot   *)
-(* lock out the others. A restart without the tool retains its data, and a  *)
-(* pending tool begins with that.                                           *)
+(* enable the tool and lock out the others. A restart without the tool      *)
+(* retains the tool's data in the log, and a pending tool begins with that  *)
+(* data.                                                                    *)
 (*                                                                          *)
-(* Durability chooses the log, so there is only one here. Left out are      *)
-(* eras, the timed waits for further members, and logs that name no tools,  *)
-(* as up to release 0.7.0: a restart from those enables every tool.         *)
+(* Durability chooses the log from which the service restarts, so there is  *)
+(* only one log here. The module leaves out eras, and the timed waits for   *)
+(* further members. It also leaves out logs that name no tools, as written  *)
+(* up to release 0.7.0: a restart from such a log enables every tool.       *)
 (*                                                                          *)
 (* Python: src/vsync/tools/members/rollout.py,                              *)
 (* src/vsync/tools/durability/new_tools.py,                                 *)
@@ -24,16 +29,17 @@ EXTENDS Integers, Sequences, FiniteSets
 
 CONSTANTS
     Member,        \* the possible members, one for each node
-    Quorum         \* how many an update needs: half of a log's holders, or 1
+    Quorum         \* how many members an update needs: half of the nodes with a copy of the log, or 1 without a
+                   \* log
 
 VARIABLES
     view,          \* the members, oldest first
     number,        \* the number of the view
-    tool,          \* at each member: "absent", "pending" or "enabled"
-    copy,          \* at each member: how many updates its state has
+    tool,          \* the status of the tool at each member: "absent", "pending" or "enabled"
+    copy,          \* at each member: the number of updates in its state of the tool
     proposals,     \* the views for which a GBCAST to enable is in flight
-    log,           \* whether it has the tool as enabled, and how many updates
-    upgraded       \* those whose latest start was with the tool
+    log,           \* what the log says: whether the tool is enabled, and the number of its updates
+    upgraded       \* the members that had the tool when they last started
 
 vars == <<view, number, tool, copy, proposals, log, upgraded>>
 
@@ -57,8 +63,10 @@ Accepts(p)      == tool[p] = "enabled"
 AreEnough(S)    == Cardinality(S) >= Quorum
 Retained        == log.updates
 
-(* A restart enables a new tool if the lobby is large enough, and all in it *)
-(* have said that they have the tool.                                       *)
+(* The tool is enabled after a restart. That is so if the log says that it  *)
+(* is enabled. A new tool is also enabled if enough members are waiting for *)
+(* the restart (in the lobby), and all of them have said that they have the *)
+(* tool.                                                                    *)
 StartsEnabled(lobby, said) == log.enabled \/ (AreEnough(lobby) /\ lobby \subseteq said)
 
 (****************************************************************************)
@@ -69,8 +77,8 @@ RolloutInit(first) ==
     /\ tool = [p \in Member |-> "absent"] /\ copy = [p \in Member |-> 0]
     /\ log = [enabled |-> FALSE, updates |-> 0] /\ upgraded = {}
 
-(* Member p joins (it has the tool: `hasIt`). The oldest member hands on    *)
-(* the state of the tool only if it is enabled.                             *)
+(* Member p joins (it has the tool: `hasIt`). The oldest member transfers   *)
+(* the state of the tool only if the tool is enabled.                       *)
 Join(p, hasIt) ==
     /\ p \notin In /\ MayJoin(hasIt)
     /\ view' = Append(view, p) /\ number' = number + 1
@@ -112,9 +120,10 @@ Write ==
     /\ log' = [enabled |-> IsEnabled, updates |-> IF IsEnabled THEN copy[view[1]] ELSE Retained]
     /\ UNCHANGED <<view, number, tool, copy, proposals, upgraded>>
 
-(* All members fail, and member p restarts the service from the log. Before *)
-(* that, some have started again and met in the lobby, those in `having`    *)
-(* with the tool. p may get no answers when it asks who has the tool.       *)
+(* All members fail, and member p restarts the service from the log.        *)
+(* `lobby` is the set of members that have started again and wait for the   *)
+(* restart, and `having` are those of them that have the tool. When p asks  *)
+(* who has the tool, it may get no answers.                                 *)
 Restart(p) ==
     \E lobby \in SUBSET Member : \E having \in SUBSET lobby : \E said \in {having, {}} :
         /\ p \in lobby
@@ -135,8 +144,8 @@ AllOrNoneInv == \A p \in In : (tool[p] = "enabled") = IsEnabled
 (* Agreement. The members that have the tool have the same state of it.     *)
 AgreementInv == \A p, q \in In : tool[p] # "absent" /\ tool[q] # "absent" => copy[p] = copy[q]
 
-(* No Lockout. A new tool is enabled only if the nodes that have it can     *)
-(* acknowledge updates without those that it shuts out.                     *)
+(* No Lockout. A new tool is enabled only if enough nodes have it to        *)
+(* acknowledge updates. The nodes without the tool can no longer join.      *)
 NoLockoutProp == [][~ IsEnabled /\ ~ log.enabled /\ IsEnabled' => Cardinality(upgraded') >= Quorum]_vars
 
 (* Data Kept. The log loses no update, even while the service runs without  *)
@@ -152,7 +161,7 @@ StaysEnabledProp == [][IsEnabled /\ log.enabled => \A p \in In' : tool'[p] # "pe
 AllLoggedInv == ~ ENABLED <<Write>>_vars => \A p \in In : copy[p] <= log.updates
 
 (* Enabling. A tool that all members have does not stay pending, as long as *)
-(* they are enough.                                                         *)
+(* there are enough members for an update.                                  *)
 EnablingProp == (\A p \in In : tool[p] = "pending") ~> (~ AreEnough(In) \/ \E p \in In : tool[p] # "pending")
 
 (****************************************************************************)

@@ -1,46 +1,54 @@
 ---------------------------- MODULE SessionWrites ----------------------------
-(* The writes of one session to one service: each takes effect exactly once *)
-(* and returns its first result, although the holder sends it again after   *)
-(* every failure. Ownership says how long the session lasts. With the       *)
-(* attempts hidden, this refines Store (see MCSessionWritesStore): there a  *)
-(* caller that repeats an update makes a second call, and here it does not. *)
+(* Each write of a session to a service takes effect exactly once and       *)
+(* returns its first result, although the session's process (the holder)    *)
+(* sends the write again after every failure. Each sending is an attempt.   *)
+(* Ownership says how long the session lasts. With the attempts hidden,     *)
+(* this module refines Store (see MCSessionWritesStore). In Store, a caller *)
+(* that repeats an update makes a second call, whereas here all attempts    *)
+(* belong to one call.                                                      *)
 (*                                                                          *)
-(* The holder numbers its writes. The members remember the result of each   *)
-(* with the data, so that a log has both or neither, and answer a second    *)
-(* attempt from that memory. An attempt also carries the floor: the first   *)
-(* number for which the holder still waits. Results below it are forgotten, *)
-(* and so are all when the session ends, or when a new era begins. What is  *)
-(* forgotten may have been applied, so the members refuse it, and a holder  *)
-(* whose write is refused has lost its session. A service that begins again *)
-(* without a log is an era in which no write is left.                       *)
+(* The holder numbers its writes. The members store the result of each      *)
+(* write together with the data, so that a log has both or neither. They    *)
+(* answer a second attempt with the stored result. An attempt also carries  *)
+(* the floor, which is the lowest number for which the holder still waits.  *)
+(* The members forget the results below the floor. They forget all results  *)
+(* when the session ends, or when a new era begins.                         *)
+(*                                                                          *)
+(* A write whose result may have been forgotten may also have been applied, *)
+(* so the members refuse it. A holder whose write is refused has lost its   *)
+(* session. If a service without a log starts again, that counts as an era  *)
+(* in which no write is left.                                               *)
 (*                                                                          *)
 (* Attempts can be lost, or overtake each other. So the members serve a     *)
-(* write only after the one before it, unless the holder no longer waits    *)
-(* for that one. The holder sends the others again.                         *)
+(* write only after the previous write, unless the holder no longer waits   *)
+(* for the previous one. They turn away an attempt that comes too early,    *)
+(* and the holder sends it again.                                           *)
 (*                                                                          *)
 (* The commit of a transaction must not be sent again once its locks are    *)
-(* gone. The holder withdraws it instead, by an attempt that only asks for  *)
-(* the result. If there is none, the members remember that it is withdrawn, *)
-(* because an earlier attempt may still come.                               *)
+(* gone. The holder withdraws it instead, with an attempt that only asks    *)
+(* for the result. If there is no result, the members record that the write *)
+(* is withdrawn, because an earlier attempt may still arrive.               *)
 (*                                                                          *)
-(* The data is a counter, whose results tell all orders apart. A read needs *)
-(* no rule: each attempt is a call of Store, and the last one is returned.  *)
+(* The data is a counter, because its results reveal the order of the       *)
+(* writes. A read needs no rule: each attempt is a call of Store, and the   *)
+(* result of the last attempt is returned.                                  *)
 (*                                                                          *)
 (* Python: src/vsync/tools/members/session_calls.py and results.py          *)
 EXTENDS Integers, Sequences, FiniteSets
 
 CONSTANTS
-    Window,        \* how far the number of a write may be ahead of its floor
+    Window,        \* how far the number of a write may be ahead of the floor, the oldest write that still waits
     Commits        \* the numbers of the writes that may be withdrawn
 
 VARIABLES
     isOver,        \* whether the session is closed or lost, as its holder sees it
-    outcomes,      \* of each write, by number: Pending, Unknown, Withdrawn, or its result
+    outcomes,      \* for each write, by number: Pending, Unknown, Withdrawn, or its result
     attempts,      \* the attempts in flight, each with its number, a floor, and whether it withdraws
-    answers,       \* those on their way to the holder: a number, and a result, Withdrawn or Refused
+    answers,       \* the answers in flight to the holder: the number of a write, and a result, Withdrawn or
+                   \* Refused
     applied,       \* the state of the members: see State
-    logged,        \* the same, in their logs
-    forced         \* whether an operator has ever given data up
+    logged,        \* the state in the members' logs
+    forced         \* whether an operator has ever begun a new era, which may give up data
 
 holder  == <<isOver, outcomes>>
 members == <<applied, logged, forced>>
@@ -51,8 +59,9 @@ Unknown   == -1
 Refused   == -2
 Withdrawn == -3
 
-\* The data is `writes`: the numbers of the writes that have taken effect, in their order. The memory is the rest:
-\* whether the session is open, its floor, and the pairs of a number and a result.
+\* The state of the members. `writes` is the data: the numbers of the writes that have taken effect, in order. The
+\* other fields are what the members remember of the session: whether it is open, the number below which results
+\* are forgotten (the floor), and the pairs of a write's number and its result.
 State == [writes : Seq(Nat), isOpen : BOOLEAN, floor : Nat, results : SUBSET (Nat \X (Nat \cup {Withdrawn}))]
 
 SessionWritesTypeOK ==
@@ -92,8 +101,8 @@ Attempt(n, withdraws) ==
     /\ attempts' = attempts \cup {[number |-> n, floor |-> Floor, withdraws |-> withdraws]}
     /\ UNCHANGED <<holder, answers, members>>
 
-(* The holder sends write n, for the first time or again. It cannot tell    *)
-(* what has become of an earlier attempt.                                   *)
+(* The holder sends write n, for the first time or again. The holder cannot *)
+(* know what has become of an earlier attempt.                              *)
 Send(n) == Attempt(n, FALSE)
 
 (* The holder withdraws write n, unless that has been applied.              *)
@@ -124,8 +133,9 @@ TurnAway(m) ==
     /\ m \in attempts /\ IsKnown(m.number) /\ ~ IsInOrder(m) /\ attempts' = attempts \ {m}
     /\ UNCHANGED <<holder, answers, members>>
 
-(* The holder gets the answer a, and its write returns. A remembered result *)
-(* waits for the log like a new one, since it may not be logged yet.        *)
+(* The holder gets the answer a, and its write returns. Even an answer with *)
+(* a remembered result waits until the state is logged, since the first     *)
+(* attempt may not be in the log yet.                                       *)
 Return(a) ==
     /\ a \in answers /\ a.number \in Waiting /\ a.result # Refused /\ IsDurable
     /\ outcomes' = [outcomes EXCEPT ![a.number] = a.result] /\ answers' = answers \ {a}
@@ -152,8 +162,9 @@ End ==
     /\ isOver' = TRUE /\ outcomes' = Abandoned
     /\ UNCHANGED <<attempts, answers, members>>
 
-(* The members forget a session that is over. Its holder has stopped first  *)
-(* (Ownership), but its attempts may still be in flight.                    *)
+(* The members forget a session that is over. The session's holder has      *)
+(* stopped by this time (see Ownership), but its attempts may still be in   *)
+(* flight.                                                                  *)
 Forget ==
     /\ isOver /\ applied' = Forgotten(applied)
     /\ UNCHANGED <<holder, attempts, answers, logged, forced>>
@@ -183,8 +194,8 @@ AtMostOnceInv == \A i, j \in DOMAIN applied.writes : applied.writes[i] = applied
 (* calls. That includes one that was cancelled.                             *)
 CallOrderInv == \A i, j \in DOMAIN applied.writes : i < j => applied.writes[i] <= applied.writes[j]
 
-(* First Result. A write that has returned is in the logs, at the place     *)
-(* that its result says, unless an operator has given data up.              *)
+(* First Result. A write that has returned is in the logs, at the position  *)
+(* that its result gives, unless an operator has given up data.             *)
 FirstResultInv ==
     \A n \in DOMAIN outcomes :
         outcomes[n] > 0 /\ ~ forced => outcomes[n] \in DOMAIN logged.writes /\ logged.writes[outcomes[n]] = n
@@ -203,7 +214,7 @@ NewEraProp == [][forced => Len(applied'.writes) <= Len(applied.writes)]_vars
 (* returns a result any more.                                               *)
 NoFalseSuccessProp == [][forced => \A n \in Waiting : outcomes'[n] \in {Pending, Unknown}]_vars
 
-(* Bounded. The members remember at most Window results.                    *)
+(* Bounded. The members remember the results of at most Window writes.      *)
 BoundedMemoryInv == Cardinality(applied.results) <= Window
 
 (* Completion. Each write returns, unless it is cancelled or the session    *)
@@ -213,7 +224,8 @@ CompletionProp == []<>(Waiting = {})
 (* No write keeps waiting when its session is over.                         *)
 NoWaitAfterEndInv == isOver => Waiting = {}
 
-(* Forgetting. In the end, nothing is remembered of a session that is over. *)
+(* Forgetting. Once a session is over, the logs eventually retain nothing   *)
+(* about it.                                                                *)
 ForgettingProp == isOver ~> (~ logged.isOpen /\ logged.results = {})
 
 (* The specification                                                        *)

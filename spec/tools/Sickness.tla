@@ -1,29 +1,38 @@
 ------------------------------ MODULE Sickness -------------------------------
 (****************************************************************************)
-(* An update of a logged service waits for all members (Recovery), and a    *)
-(* new group for all nodes of the view, so the worst would set the pace.    *)
-(* This module is the rule by which a sick member or node stays out, and    *)
-(* for how long. Which data survives does not depend on it.                 *)
+(* A member or node with a slow disk (a sick one) stays out of its group or *)
+(* of the cluster's view, so that it does not slow down the others. This    *)
+(* module says when it leaves, and for how long. Without this rule the      *)
+(* slowest would set the pace, because an update of a logged service waits  *)
+(* for all members (see Recovery), and a new group waits for all nodes of   *)
+(* the view. The rule does not affect which data survives.                  *)
 (*                                                                          *)
-(* A member whose writes lag asks the others to vouch for themselves, and   *)
-(* leaves if more than half of the holders do. One vouches only if its own  *)
-(* writes are fast, and have been for a while. A node with a slow disk is   *)
-(* excluded from the view. Whoever is out returns after a probation that    *)
-(* grows with each departure, or at once when it is needed.                 *)
+(* A member whose writes lag asks the others to vouch for themselves, that  *)
+(* is, to confirm that their own writes are fast and have been for a while. *)
+(* It leaves if more than half of the nodes with a log (the holders) do so. *)
+(* A node with a slow disk is excluded from the view.                       *)
 (*                                                                          *)
-(* Disks are slow or fast here. The code compares times, and lets a member  *)
-(* with a full disk leave like one that crashes. Each subject has one       *)
-(* record here. In the code, the other members keep that of a member, so it *)
-(* is lost with the last of them that has seen the departures.              *)
+(* A node or member that is out returns after a waiting time, its           *)
+(* probation, or at once when it is needed. Each departure counts as a      *)
+(* strike, and the probation grows with the strikes. The rule applies       *)
+(* separately to a node and to its member, and we call either a subject.    *)
 (*                                                                          *)
-(* A process that hangs counts as slow, and its daemon asks for it. The     *)
-(* daemon also leaves for it if hang_seconds_max is set, or a session of    *)
-(* the process has timed out. Otherwise it only names the member, which     *)
-(* stays although enough have vouched. This module has no such step.        *)
+(* Disks are only slow or fast here. The code compares times, and lets a    *)
+(* member with a full disk leave like one that crashes. Each subject has    *)
+(* one record of strikes here. In the code, the other members store the     *)
+(* record of a member, so it is lost with the last of them that has seen    *)
+(* the departures.                                                          *)
 (*                                                                          *)
-(* A return is one step here. In the code, a member first decides and then  *)
-(* joins. So two that are both needed may both return, although the first   *)
-(* would have been enough. If the second is slow, it leaves again.          *)
+(* A process that hangs counts as slow, and its daemon asks the others on   *)
+(* its behalf. The daemon also makes it leave if hang_seconds_max is set,   *)
+(* or if a session of the process has timed out. Otherwise the daemon only  *)
+(* reports the member, which stays although enough others have vouched.     *)
+(* This module has no step for that.                                        *)
+(*                                                                          *)
+(* A return is one step here. In the code, a member first decides to return *)
+(* and then joins. So two members that are both needed may both return,     *)
+(* although the first would have been enough. If the second is slow, it     *)
+(* leaves again.                                                            *)
 (*                                                                          *)
 (* Python: src/vsync/node/durability/sickness.py,                           *)
 (* src/vsync/tools/durability/health.py,                                    *)
@@ -32,22 +41,22 @@
 EXTENDS Integers, FiniteSets
 
 CONSTANTS
-    Holder,        \* the nodes that hold the log
-    Tolerated,     \* so many crashes cost no probation
-    ProbationMax,  \* the longest probation, in units of the shortest
-    StrikesMax     \* no more departures are counted
+    Holder,        \* the nodes that have a copy of the service's log
+    Tolerated,     \* the number of crashes that cause no probation (no wait before a return)
+    ProbationMax,  \* the longest probation, as a multiple of the shortest
+    StrikesMax     \* the greatest number of departures that is counted
 
 VARIABLES
     slow,          \* the nodes whose disks are slow
-    wereAlike,     \* whether the disks have only been slow all together
+    wereAlike,     \* whether all disks have always been slow or fast together, and no process has crashed
     outside,       \* the nodes that are out of the view
-    phase,         \* of each node's member: "member", "asking", "left" or "hung" by this rule, or "crashed"
+    phase,         \* for each node's member: "member", "asking", "crashed", or sent away by this rule: "left", "hung"
     lagging,       \* the members whose last writes were slow
-    wary,          \* the members that remember a slow write
-    vouchers,      \* who has vouched to each member that asks
-    strikes,       \* the record of each subject: its departures,
-    named,         \* and whether it has a cause, which the status shows
-    well           \* for how long each subject that is out has been well
+    wary,          \* the members that remember a recent slow write
+    vouchers,      \* for each member that asks, the members that have confirmed that their own disks are fast
+    strikes,       \* for each subject (a node or a member), the number of its departures
+    named,         \* the subjects for which a cause of sickness is recorded, which the status shows
+    well           \* for each subject that is out, how long its disk has been fast
 
 disks    == <<slow, wereAlike>>
 writes   == <<lagging, wary>>
@@ -55,7 +64,8 @@ record   == <<strikes, named>>
 absences == <<outside, record, well>>
 vars     == <<disks, phase, writes, vouchers, absences>>
 
-(* The rule has two subjects at each holder: the node, and its member.      *)
+(* The rule applies separately to each node and to the member at that node. *)
+(* We call either one a subject.                                            *)
 Node(p)   == <<p, "node">>
 Member(p) == <<p, "member">>
 Subject   == Holder \X {"node", "member"}
@@ -80,26 +90,36 @@ Forgiven(n)   == 0
 Restarted(n)  == 0
 Min(a, b)     == IF a < b THEN a ELSE b
 
-(* The probation doubles with each strike beyond the tolerated ones.        *)
+(* How long a node or member with n recorded departures must wait before it *)
+(* returns. This probation doubles with each departure beyond the tolerated *)
+(* ones.                                                                    *)
 Earned(n)    == IF n <= Tolerated THEN 0 ELSE Min(2 ^ (n - Tolerated - 1), ProbationMax)
 Probation(s) == Earned(strikes[s])
 
-(* The nodes whose disks are far behind those of all members. A slow disk   *)
-(* counts as well while some member remembers a slow write of its own.      *)
+(* The nodes whose disks are much slower than those of all members. While   *)
+(* some member remembers a slow write of its own, no disk counts as much    *)
+(* slower.                                                                  *)
 Behind == IF wary = {} THEN slow ELSE {}
 
-(* The subjects that try to return. A member cannot before its node has.    *)
+(* The nodes and members that are out and try to return. A member cannot    *)
+(* return before its node is back in the view.                              *)
 Waiting == {Node(p) : p \in outside} \cup {Member(p) : p \in Holder \ (Members \cup outside)}
 
-(* A member that asks may be about to leave. The write that a member makes  *)
-(* for the question shows whether its disk is slow now.                     *)
+(* Member q is not asking for permission to leave. A member that asks may   *)
+(* be about to leave, and so must not vouch for itself.                     *)
 IsSettled(q) == phase[q] = "member"
+
+(* The disk of member q is fast now, and q remembers no slow write. In the  *)
+(* code, the member tests its disk with a write when it is asked.           *)
 IsWell(q)    == q \notin slow /\ q \notin wary
+
 MayVouch(q)  == IsSettled(q) /\ IsWell(q)
 
-(* Whoever is out is needed unless a majority keeps pace. While a member    *)
-(* lags, nobody is behind. The code knows more speeds: a disk that is far   *)
-(* behind even that member does not replace it.                             *)
+(* A node or member that is out is needed at once, unless a majority of the *)
+(* nodes have members that do not lag. While a member lags, no disk counts  *)
+(* as much slower (see Behind), so any node may return. The code            *)
+(* distinguishes more speeds: a disk that is much slower even than the      *)
+(* lagging member's does not replace it.                                    *)
 IsNeeded(p)  == ~ IsMajority(Members \ lagging)
 MayReturn(s) == IsNeeded(s[1]) \/ (s[1] \notin Behind /\ well[s] >= Probation(s))
 
@@ -111,7 +131,8 @@ SicknessInit ==
     /\ vouchers = [p \in Holder |-> {}] /\ outside = {}
     /\ strikes = [s \in Subject |-> 0] /\ named = {} /\ well = strikes
 
-(* Whoever is behind after a step begins its probation again.               *)
+(* A node or member whose disk is much slower than the members' after this  *)
+(* step has to begin its wait for a return (its probation) again.           *)
 Relapse == well' = [s \in Subject |-> IF s[1] \in Behind' THEN 0 ELSE well[s]]
 
 (* The disks of the nodes S are slow from now on, and all others fast.      *)
@@ -124,27 +145,31 @@ Notice ==
     /\ wary' = wary \cup (Members \cap slow)
     /\ UNCHANGED <<disks, phase, vouchers, absences>>
 
-(* The slow writes are too few to count as a lag.                           *)
+(* The slow writes are too few to count as a lag. The members with slow     *)
+(* disks still remember these writes.                                       *)
 Hiccup == Notice /\ UNCHANGED lagging
 
 (* The writes of member p have been slow for a while.                       *)
 Lag(p) == p \in Members \cap slow /\ lagging' = lagging \cup {p} /\ Notice
 
-(* Member p lags no longer: a write is fast again, or it has long had none. *)
+(* Member p no longer lags. Its latest write was fast, or it has written    *)
+(* nothing for a long time.                                                 *)
 CatchUp(p) ==
     /\ p \in lagging /\ lagging' = lagging \ {p}
     /\ UNCHANGED <<disks, phase, wary, vouchers, absences>>
 
 IsCalm == lagging = {} /\ \A q \in Holder : phase[q] # "asking"
 
-(* Member p forgets its slow writes. It remembers them for longer than any  *)
-(* write or question of the same burst can last. If the disks were alike,   *)
-(* there is no other burst.                                                 *)
+(* Member p forgets its slow writes. A member remembers them for longer     *)
+(* than any write or question from the same slow period can last. If the    *)
+(* disks have always been slow together, no other period can overlap, so    *)
+(* nobody is still lagging or asking.                                       *)
 Forget(p) ==
     /\ p \in wary \ lagging /\ (wereAlike => IsCalm) /\ wary' = wary \ {p}
     /\ UNCHANGED <<disks, outside, phase, lagging, vouchers, record>> /\ Relapse
 
-(* Member p lags, and asks the others to vouch.                             *)
+(* Member p lags, and asks the others to vouch. A member vouches by         *)
+(* confirming that its own disk is fast.                                    *)
 Ask(p) ==
     /\ phase[p] = "member" /\ p \in lagging /\ phase' = [phase EXCEPT ![p] = "asking"]
     /\ UNCHANGED <<disks, writes, vouchers, absences>>
@@ -155,8 +180,9 @@ Vouch(q, p) ==
     /\ vouchers' = [vouchers EXCEPT ![p] = @ \cup {q}]
     /\ UNCHANGED <<disks, phase, writes, absences>>
 
-(* A departure of subject s goes on its record. One that is announced shows *)
-(* a sickness, so it is never tolerated.                                    *)
+(* A departure of the node or member s is added to its record. A few        *)
+(* crashes are tolerated. But an announced departure shows a slow disk, so  *)
+(* it always leads to a wait before the return.                             *)
 Strike(s, isAnnounced) ==
     LET count == IF isAnnounced /\ strikes[s] < Tolerated THEN Tolerated + 1 ELSE strikes[s] + 1
     IN  /\ strikes' = [strikes EXCEPT ![s] = Min(count, StrikesMax)]
@@ -173,9 +199,11 @@ Leave(p) ==
     /\ phase[p] = "asking" /\ p \in lagging /\ AreEnough(vouchers[p])
     /\ Depart(p, "left") /\ UNCHANGED wereAlike
 
-(* The disk of member p hangs, so that no update returns while it stays. It *)
-(* leaves if half of the holders have vouched, since updates need no more.  *)
-(* The setting `prefer_availability` is left out: with it, one is enough.   *)
+(* The disk of member p hangs, so that no update returns while it stays.    *)
+(* The member leaves if half of the nodes with a log have confirmed that    *)
+(* their disks are fast, since an update needs no more than half. With the  *)
+(* setting `prefer_availability`, one node is enough, but the module leaves *)
+(* that out.                                                                *)
 LeaveHung(p) ==
     /\ phase[p] = "asking" /\ p \in lagging /\ IsHalf(vouchers[p]) /\ ~ IsMajority(vouchers[p])
     /\ Depart(p, "hung") /\ UNCHANGED wereAlike
@@ -190,7 +218,7 @@ Stay(p) ==
 Crash(p) == p \in Members /\ Depart(p, "crashed") /\ wereAlike' = FALSE
 
 (* Node p blocks while it stores a vote, and so drops out of the view. If   *)
-(* it had a member, that has crashed first.                                 *)
+(* the node had a member, that member has already crashed.                  *)
 Exclude(p) ==
     /\ p \in slow /\ Member(p) \in Waiting /\ outside' = outside \cup {p} /\ Strike(Node(p), TRUE)
     /\ UNCHANGED <<disks, phase, writes, vouchers, well>>
@@ -207,7 +235,8 @@ Return(s) ==
     /\ phase' = IF s = Member(s[1]) THEN [phase EXCEPT ![s[1]] = "member"] ELSE phase
     /\ UNCHANGED <<disks, writes, vouchers, record>>
 
-(* The record of subject s has become old, and is dropped as a whole.       *)
+(* The record of subject s has become old, and is dropped as a whole. Its   *)
+(* earlier departures no longer count.                                      *)
 Forgive(s) ==
     /\ strikes' = [strikes EXCEPT ![s] = Forgiven(@)] /\ named' = named \ {s}
     /\ UNCHANGED <<disks, outside, phase, writes, vouchers, well>>
@@ -216,8 +245,9 @@ Forgive(s) ==
 (* Guarantees                                                               *)
 (****************************************************************************)
 
-(* Majority Remains. The rule never has half of the holders away, although  *)
-(* each member decides by itself. If disks hang, at least half remain.      *)
+(* Majority Remains. The members that leave because they lag are always     *)
+(* fewer than half of the nodes with a log, although each decides by        *)
+(* itself. Even if disks hang, at least half remain.                        *)
 MajorityRemainsInv ==
     /\ IsMajority({p \in Holder : phase[p] # "left"})
     /\ IsHalf({p \in Holder : phase[p] \notin {"left", "hung"}})
@@ -232,38 +262,41 @@ OnlySickLeavesProp ==
     [][/\ \A p \in Members : phase'[p] \in {"left", "hung"} => p \in lagging
        /\ outside' \ outside \subseteq slow]_vars
 
-(* No Leave if All Slow. While all disks are slow, no member gets the right *)
-(* to leave, also if they have become slow one after the other.             *)
+(* No Leave if All Slow. While all disks are slow, no member gets enough    *)
+(* confirmations to leave, even if the disks have become slow one after the *)
+(* other.                                                                   *)
 NoLeaveIfAllSlowProp ==
     [][slow = Holder => \A p \in Holder : IsMajority(vouchers'[p]) => IsMajority(vouchers[p])]_vars
 
 Out == {Node(p) : p \in outside} \cup {Member(p) : p \in Holder \ Members}
 
-(* Slow Stays Away. A node or a member whose disk is far behind those of    *)
-(* all members returns only if the members are no majority.                 *)
+(* Slow Stays Away. A node or member whose disk is much slower than those   *)
+(* of all members returns only if the members are not a majority.           *)
 SlowStaysAwayProp == [][\A s \in Out \ Out' : s[1] \in Behind => ~ IsMajority(Members)]_vars
 
-(* Growing Delay. While a majority keeps pace, a subject returns only after *)
-(* it has been well for the time that its strikes have earned.              *)
+(* Growing Delay. While a majority does not lag, a node or member returns   *)
+(* only after its disk has been fast for a time that grows with its         *)
+(* departures.                                                              *)
 GrowingDelayProp == [][\A s \in Out \ Out' : IsMajority(Members \ lagging) => well[s] >= Earned(strikes[s])]_vars
 
-(* Probation Restarts. Each departure adds a strike, up to the limit, and   *)
-(* no time counts towards the probation that came before the departure, or  *)
-(* before the disk was last behind.                                         *)
+(* Probation Restarts. Each departure is counted, up to the limit, and the  *)
+(* wait before a return begins again at each departure and whenever the     *)
+(* disk is much slower than the members'.                                   *)
 ProbationRestartsProp ==
     [][\A s \in Subject :
         /\ s \in Out' \ Out => well'[s] = 0 /\ (strikes'[s] > strikes[s] \/ strikes'[s] = StrikesMax)
         /\ s[1] \in Behind' => well'[s] = 0]_vars
 
-(* Says Why. Whoever has to wait has a slow disk, or a cause on its record. *)
+(* Says Why. A node or member that may not return yet has a slow disk, or a *)
+(* recorded cause that the status shows.                                    *)
 SaysWhyInv == \A s \in Waiting : MayReturn(s) \/ s[1] \in Behind \/ s \in named
 
 (****************************************************************************)
 (* Progress: a step that is due can be taken, and has its effect            *)
 (****************************************************************************)
 
-(* Sick Leaves. While a majority of the members is well, one with a slow    *)
-(* disk can take a step towards leaving.                                    *)
+(* Sick Leaves. While a majority of the nodes have healthy members, a       *)
+(* member with a slow disk can take a step towards leaving.                 *)
 SickLeavesInv ==
     \A p \in lagging \cup (Members \cap slow) :
         IsMajority({q \in Members : phase[q] = "member" /\ q \notin slow \cup wary}) =>
@@ -276,21 +309,21 @@ CanReturn(s) == ENABLED (Return(s) /\ s \notin Out')
 FirstOut(p)  == IF p \in outside THEN Node(p) ELSE Member(p)
 Away         == {FirstOut(p) : p \in {q \in Holder : phase[q] \in Gone}}
 
-(* Needed Returns. While the members are no majority, nothing keeps a       *)
-(* subject away. One with a fast disk also returns to replace a member that *)
-(* lags.                                                                    *)
+(* Needed Returns. While the members are not a majority, any node or member *)
+(* that is out can return at once. If its disk is fast, it can also return  *)
+(* at once to replace a member that lags.                                   *)
 NeededReturnsInv ==
     \A s \in Away : ~ IsMajority(Members) \/ (s[1] \notin Behind /\ ~ IsMajority(Members \ lagging)) => CanReturn(s)
 
-(* Well Returns. A subject with a fast disk gets on with its probation, and *)
-(* can return when it has served its own. So a node never waits for the     *)
-(* crashes of its member.                                                   *)
+(* Well Returns. A node or member with a fast disk makes progress in its    *)
+(* probation, and can return when that is over. Only its own departures     *)
+(* count, so a node never waits because its member has crashed.             *)
 WellReturnsInv ==
     \A s \in Away : s[1] \notin slow =>
         IF well[s] >= Earned(strikes[s]) THEN CanReturn(s) ELSE ENABLED (Recover(s) /\ well'[s] > well[s])
 
 (* Members Settle. When all disks are fast again, each member gets back to  *)
-(* where it can vouch.                                                      *)
+(* a state in which it can confirm to others that it is healthy.            *)
 MembersSettleInv ==
     slow = {} => \A p \in Members :
         /\ p \in lagging => ENABLED (CatchUp(p) /\ p \notin lagging')

@@ -1,22 +1,26 @@
 ----------------------------- MODULE SpaceAlarm ------------------------------
 (****************************************************************************)
-(* The data of a logged service does not outgrow its disks.                 *)
+(* A logged service refuses updates that add data before a member's disk is *)
+(* full.                                                                    *)
 (*                                                                          *)
-(* A log shrinks only when a checkpoint replaces it, and the checkpoint is  *)
-(* written beside it first. So a member needs room for a second copy of its *)
-(* log. While a reserve is still left beyond that, it raises an alarm.      *)
+(* A log shrinks only when a checkpoint replaces it, and the checkpoint     *)
+(* must first be written beside the log. So a member needs room for a       *)
+(* second copy of its log. It raises an alarm when less than a reserve is   *)
+(* left beyond that room.                                                   *)
 (*                                                                          *)
-(* A member cannot refuse an update because of its own disk: the others     *)
-(* would apply it, and the replicas would differ. So the alarm is a GBCAST, *)
-(* and part of the state that a joiner gets. From its delivery on, all      *)
-(* members refuse growth, and still apply deletions. A refused update is    *)
-(* not logged, so a replay of a log needs no alarm.                         *)
+(* A member cannot refuse an update just because its own disk is full: the  *)
+(* others would apply the update, and the replicas would differ. So the     *)
+(* alarm is a GBCAST, and is part of the state that a joiner gets. Once the *)
+(* alarm is delivered, all members refuse updates that add data, but still  *)
+(* apply deletions. A refused update is not logged, so the replay of a log  *)
+(* need not know about alarms.                                              *)
 (*                                                                          *)
-(* If something else has filled its disk, and most members have far more    *)
-(* room, a member leaves instead, so that the others need not refuse.       *)
+(* If other files have filled a member's disk, and most members have far    *)
+(* more room, that member leaves instead of raising an alarm. The others    *)
+(* can then continue to accept updates.                                     *)
 (*                                                                          *)
-(* Views, GBCASTs and updates are in one order, so they are atomic steps    *)
-(* here.                                                                    *)
+(* All members see views, GBCASTs and updates in the same order, so these   *)
+(* are atomic steps here.                                                   *)
 (*                                                                          *)
 (* Python: src/vsync/tools/members/space_alarm.py,                          *)
 (* src/vsync/tools/durability/log_space.py                                  *)
@@ -27,20 +31,22 @@ CONSTANTS
     Member,        \* the members, each with a disk of its own
     Size,          \* for each member: the size of its disk, in units of data
     Reserve,       \* what a member keeps free besides the room for a checkpoint
-    Margin,        \* the headroom that it needs to end its alarm
-    History,       \* 1 if the next checkpoint has each new unit twice, as that of a map does; or 0
-    InFlight       \* assumption: at most so many updates grow the data before an alarm that is due is delivered
+    Margin,        \* the headroom that a member needs before it ends its alarm
+    History,       \* 1 if the next checkpoint stores each new unit of data twice, as a map does for its history;
+                   \* else 0
+    InFlight       \* assumption: at most this many updates add data between the need for an alarm and its delivery
 
 VARIABLES
     view,          \* the members, oldest first
     number,        \* the number of the view
-    raised,        \* at each member: those whose alarm is raised
+    raised,        \* at each member: the members whose alarm is raised
     data,          \* at each member: the size of its replica
     log,           \* at each member: the size of its log
-    history,       \* at each member: what its next checkpoint has besides the data
-    foreign,       \* on each disk: what something else has taken
+    history,       \* at each member: the size of the recent changes that its next checkpoint stores besides the
+                   \* data
+    foreign,       \* for each disk: the space that other files take
     sent,          \* for each member: its GBCAST in flight, or None
-    late           \* the growth since an alarm became due: seen by no member
+    late           \* how many updates have added data since an alarm became necessary; no member knows this
 
 disks == <<log, history, foreign>>
 vars  == <<view, number, raised, data, disks, sent, late>>
@@ -59,17 +65,24 @@ SpaceAlarmTypeOK ==
 (* Decisions                                                                *)
 (****************************************************************************)
 
-(* What is left of a disk after the log, a checkpoint and the reserve.      *)
+(* The disk space that member p needs for its log and its next checkpoint.  *)
 Claim(p)    == 2 * log[p] + history[p]
+
+(* What is left of the disk of p after other files, the log, a checkpoint   *)
+(* and the reserve.                                                         *)
 Headroom(p) == Size[p] - foreign[p] - Claim(p) - Reserve
 
-(* An alarm ends only with room to spare, or each update would toggle it.   *)
+(* The disk of member p calls for an alarm. A raised alarm ends only when   *)
+(* there is a margin of free space, since each update would otherwise       *)
+(* switch it on or off.                                                     *)
 IsFull(p) == Headroom(p) < IF p \in raised[p] THEN Margin ELSE 0
 
-(* Something else has taken most of the disk, and the log has no room.      *)
+(* Member p is short of space, and other files take more than half of its   *)
+(* disk.                                                                    *)
 IsCrowded(p) == Headroom(p) < 0 /\ 2 * foreign[p] > Size[p]
 
-(* The members that are far better off than p.                              *)
+(* The other members that have enough room, and at least one reserve more   *)
+(* than member p has.                                                       *)
 Roomier(p) == {q \in In \ {p} : Headroom(q) >= Margin /\ Headroom(q) - Headroom(p) >= Reserve}
 
 (* The next checkpoint of p, with the data and its history, fits beside the *)
@@ -78,7 +91,8 @@ CheckpointFits(p) == log[p] + data[p] + history[p] <= Size[p]
 
 Refuses(p, grows) == grows /\ raised[p] # {}
 
-(* A report counts, whichever view it was sent in.                          *)
+(* The set of raised alarms after member p has reported whether its disk is *)
+(* full. The report counts even if it was sent in an earlier view.          *)
 RaisedAfter(alarms, p, message) == IF message.full THEN alarms \cup {p} ELSE alarms \ {p}
 
 (* The alarms that a joiner gets with the state.                            *)
@@ -109,10 +123,10 @@ Leave(p) ==
     /\ history' = [history EXCEPT ![p] = 0] /\ sent' = [sent EXCEPT ![p] = None]
     /\ UNCHANGED <<foreign, late>>
 
-(* Member p leaves in place of an alarm, since a majority has room.         *)
+(* Member p leaves instead of raising an alarm, since a majority has room.  *)
 MakeWay(p) == IsCrowded(p) /\ 2 * Cardinality(Roomier(p)) > Cardinality(Member) /\ Leave(p)
 
-(* Something else takes so many units of the disk of p from now on.         *)
+(* Other files now take `units` units of the disk of p.                     *)
 Occupy(p, units) ==
     /\ foreign' = [foreign EXCEPT ![p] = units]
     /\ UNCHANGED <<view, number, raised, data, log, history, sent, late>>
@@ -144,9 +158,10 @@ Grow ==
            /\ history' = [p \in Member |-> history[p] + History * added(p)]
     /\ UNCHANGED <<view, number, raised, foreign, sent>>
 
-(* The members get an update that deletes a unit of data. Its record in the *)
-(* log is too small to count. So is that of a renewal of a key, which the   *)
-(* members also take during an alarm, and which is no step here.            *)
+(* The members get an update that deletes a unit of data. We ignore the     *)
+(* space that its record takes in the log, which is small. For the same     *)
+(* reason, the module has no step for the renewal of a key, which the       *)
+(* members also accept during an alarm.                                     *)
 Delete ==
     /\ data[view[1]] > 0
     /\ data' = [p \in Member |-> IF data[p] > 0 /\ ~ Refuses(p, FALSE) THEN data[p] - 1 ELSE data[p]]
@@ -166,25 +181,27 @@ Compact(p) ==
 (* disks, so their replicas are equal.                                      *)
 RefusedAlikeInv == \A p, q \in In : data[p] = data[q]
 
-(* Room to Compact. Each member's log has all its data, and there is room   *)
-(* beside it for a checkpoint with its history, unless something else takes *)
-(* that room.                                                               *)
+(* Room to Compact. Each member's log has all its data, and a checkpoint    *)
+(* fits beside the log, unless other files take that room. The checkpoint   *)
+(* includes the history of recent changes.                                  *)
 RoomToCompactInv == \A p \in In : data[p] <= log[p] /\ CheckpointFits(p)
 
-(* Alarm Lasts. The alarm of a member that stays ends only when its disk    *)
-(* has room, or something else may have taken that since its report.        *)
+(* Alarm Lasts. The alarm of a member that stays in the view ends only when *)
+(* its disk has room. The exception is a disk with other files, which may   *)
+(* have taken the room since the member's report.                           *)
 AlarmLastsProp == [][\A p \in (Given \cap In') \ Given' : ~ IsFull(p) \/ foreign[p] > 0]_vars
 
-(* No Orphaned Alarm. Only the disk of a current member makes anybody       *)
-(* refuse growth. Nobody else could end the alarm.                          *)
+(* No Orphaned Alarm. Every raised alarm belongs to a current member. Only  *)
+(* that member can end the alarm, so the alarm of a former member would     *)
+(* block updates for ever.                                                  *)
 NoOrphanedAlarmInv == \A p \in In : raised[p] \subseteq In
 
 (****************************************************************************)
 (* Progress                                                                 *)
 (****************************************************************************)
 
-(* Alarm Follows. A member whose alarm is not as its disk demands can       *)
-(* report that, and the report has its effect, even after a change of view. *)
+(* Alarm Follows. A member that ought to raise or end its alarm can send a  *)
+(* report, and the report takes effect even after a change of view.         *)
 AlarmFollowsInv ==
     \A p \in In :
         LET due == [view |-> number, full |-> IsFull(p)]
@@ -203,8 +220,10 @@ WritesResumeProp == []<>(Given = {})
 (* The specification                                                        *)
 (****************************************************************************)
 
-(* The update that makes an alarm due, and those in flight, take their room *)
-(* in the log, in the checkpoint and in its history out of the reserve.     *)
+(* The reserve is large enough for the update that makes an alarm           *)
+(* necessary, and for the updates in flight until the alarm is delivered.   *)
+(* Each of them takes room in the log, in the next checkpoint and in that   *)
+(* checkpoint's history.                                                    *)
 ASSUME ReserveSuffices == Reserve >= (2 + History) * (InFlight + 1)
 
 SpaceAlarmNext ==

@@ -1,18 +1,20 @@
 -------------------------- MODULE MCDiscovery_Bugs ---------------------------
 (****************************************************************************)
-(* Planted bugs of Discovery. Each is put in place of a definition by a     *)
-(* configuration, MCDiscovery_<Bug>.                                        *)
+(* Planted bugs of Discovery. Each is a definition that is wrong on         *)
+(* purpose. A model in models.toml puts it in place of the right            *)
+(* definition, and TLC must then find a violation.                          *)
 (****************************************************************************)
 EXTENDS MCDiscovery
 
-(* Any majority may bootstrap a system: two nodes that restart create a     *)
-(* second one.                                                              *)
+(* Planted bug: any majority may bootstrap a system. So two nodes that      *)
+(* restart create a second system beside the running one.                   *)
 MajorityFounds(S) == 2 * Cardinality(S) > Cardinality(Node)
 
-(* A node starts before all have pledged: what it has heard of them may be  *)
-(* stale.                                                                   *)
+(* Planted bug: a node starts its site before all founders have pledged     *)
+(* themselves, although what it has heard of them may be stale.             *)
 BeginsAtOnce(S) == TRUE
 
-(* A node that restarts twice in one view gets the same incarnation twice.  *)
+(* Planted bug: a node that restarts twice in one view gets the same        *)
+(* incarnation twice.                                                       *)
 GrantsAgain(m, S, k) == TRUE
 =============================================================================

@@ -1,16 +1,21 @@
 ------------------------- MODULE MCNodeRemoval_Bugs --------------------------
 (****************************************************************************)
-(* Planted bugs of NodeRemoval. Each is put in place of a definition by a   *)
-(* configuration, <Model>_<Bug>, with the bounds of a model that holds.     *)
+(* Planted bugs of NodeRemoval. Each is a definition that is wrong on       *)
+(* purpose. A model in models.toml puts it in place of the right            *)
+(* definition, and TLC must then find a violation.                          *)
 (****************************************************************************)
 EXTENDS MCNodeRemoval
 
-(* Any node checks and asks, so the removed one does not know of it.        *)
+(* Planted bug: any node may check a removal and ask for it. So the node    *)
+(* that is being removed does not know, and continues to raise the          *)
+(* watermark.                                                               *)
 AnyNodeAsks(n, m) == ~ IsNeeded(n, m)
 
-(* A node raises the watermark until it has installed a list without it.    *)
+(* Planted bug: a node that has asked for its removal continues to raise    *)
+(* the watermark until it has installed the new list.                       *)
 RaisesUntilRemoved(n) == n \notin Listed(n)
 
-(* A list overtakes the watermark of the node that it removes.              *)
+(* Planted bug: the other nodes learn the new list before the watermark of  *)
+(* the node that it removes.                                                *)
 ListOvertakes(list) == 0
 =============================================================================

@@ -1,7 +1,7 @@
 ----------------------------- MODULE MCCreation ------------------------------
 (****************************************************************************)
-(* Bounds for model checking Creation: those of MCLifecycle, from the first *)
-(* start on.                                                                *)
+(* Bounds for model checking Creation. They are the bounds of MCLifecycle,  *)
+(* for runs that begin at the cluster's first start.                        *)
 (****************************************************************************)
 EXTENDS Creation, MCLifecycle
 
@@ -12,7 +12,8 @@ BoundedCreationNext ==
 
 BoundedCreationSpec == CreationInit /\ NothingUsed /\ [][BoundedCreationNext]_<<vars, permitted, used>>
 
-(* In place of MayLose: also a node with a data directory may lose it.      *)
+(* A model may use this in place of MayLose, so that a node with a data     *)
+(* directory may lose it too.                                               *)
 HasSomethingToLose(n) == disk[n] # EmptyDisk
 
 (* The cluster has grown, and all of its first nodes have lost their disks. *)

@@ -1,12 +1,13 @@
 ----------------------------- MODULE MCGivingWay -----------------------------
 (****************************************************************************)
-(* GivingWay needs no bounds but the nodes. This module has a case that its *)
-(* models must reach, and shapes of links for five nodes.                   *)
+(* Models of GivingWay, which needs no bounds except the number of nodes.   *)
+(* This module has a case that the models must reach, and some patterns of  *)
+(* broken links for five nodes.                                             *)
 (****************************************************************************)
 EXTENDS GivingWay
 
-(* The two oldest nodes are in the view, and miss some of the other three,  *)
-(* which are fit.                                                           *)
+(* At first, nodes 1 and 2 are in the view, and have broken links to some   *)
+(* of the other three nodes. Those three could all run a working member.    *)
 FiveInit ==
     /\ broken \in SUBSET {{1, 3}, {1, 4}, {2, 4}, {2, 5}}
     /\ fit \in {{3, 4, 5}, {1, 3, 4, 5}}

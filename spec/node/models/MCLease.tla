@@ -8,14 +8,15 @@ EXTENDS Lease, TLC
 
 CONSTANTS
     Firsts,        \* the views to begin with
-    Candidates,    \* the views that may be proposed, one at a time by each site
+    Candidates,    \* the views that may be proposed; each site proposes one at a time
     MaxViews,
-    Fragile        \* the sites that may crash and testify, any number of times
+    Fragile        \* the sites that may crash, and then vote from their stored votes, any number of times
 
 (* Site 1 never votes, and site 2 is a learner until the second view.       *)
 ClientAndLearner == {<<1, k>> : k \in 1..MaxViews} \cup {<<2, 1>>}
 
-(* All sites are listed voters, and the cluster has a logged service.       *)
+(* The number of voters that must grant a lease, if all sites are listed    *)
+(* voters and the cluster has a logged service.                             *)
 HalfOfAll(a) == (Cardinality(Site) + 1) \div 2
 
 Init == \E founders \in Firsts : LeaseInit(founders)
@@ -35,8 +36,8 @@ Next ==
 
 Spec == Init /\ [][Next]_vars
 
-(* Site s defers a proposal that it may not accept yet. Defer only takes    *)
-(* grants away, so the models of safety leave it out.                       *)
+(* Site s defers a proposal that it may not accept yet. That step only      *)
+(* prevents grants, so the models that check safety leave it out.           *)
 Defers(s) == \E next \in Proposals : Defer(s, next)
 
 FairSpec ==

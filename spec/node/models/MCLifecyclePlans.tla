@@ -1,8 +1,8 @@
 -------------------------- MODULE MCLifecyclePlans ---------------------------
 (****************************************************************************)
-(* Lifecycle, steered into cases that need many steps. A plan lists the     *)
-(* choices of the environment in their order. All other steps are taken in  *)
-(* any order between them.                                                  *)
+(* Models that steer Lifecycle into cases that need many steps. A plan      *)
+(* lists the choices of the environment, such as crashes and proposals, in  *)
+(* their order. Between them, all other steps may be taken in any order.    *)
 (****************************************************************************)
 EXTENDS MCLifecycle, Sequences
 
@@ -13,8 +13,8 @@ Stops(n)       == Does(n, "restarts")
 Loses(n)       == Does(n, "losses")
 Invites(n, Q)  == [what |-> "systems", who |-> n, nodes |-> Q]
 Grants(n, m)   == [what |-> "joins", who |-> n, nodes |-> {m}]
-Proposes(n, Q) == [what |-> "proposals", who |-> n, nodes |-> Q]    \* a view of these nodes
-Relists(n, Q)  == [what |-> "lists", who |-> n, nodes |-> Q]        \* a list with these voters
+Proposes(n, Q) == [what |-> "proposals", who |-> n, nodes |-> Q]    \* n proposes a view of the nodes Q
+Relists(n, Q)  == [what |-> "lists", who |-> n, nodes |-> Q]        \* n proposes a list with the voters Q
 
 Done == Cardinality(UNION {{what} \X (1..used[what]) : what \in DOMAIN used})
 
@@ -34,8 +34,9 @@ OneAndLast == {{n1, n4}}
 
 SometimesFinishedInv == Done < Len(Plan)
 
-(* The nodes of the last entry know the newest list, and may try to         *)
-(* restart.                                                                 *)
+(* A case that the model must reach: only the plan's last entry is left,    *)
+(* and its nodes know the newest list, so they may try to restart the       *)
+(* cluster.                                                                 *)
 SometimesHeardInv == Done = Len(Plan) - 1 => \E n \in Plan[Len(Plan)].nodes : disk[n].list # disk[n1].list \/ ballots # {}
 
 RivalLists == <<Relists(n1, {n1, n3}), Relists(n2, {n2, n3}), Stops(n1), Invites(n3, {n1, n3})>>
@@ -62,18 +63,23 @@ Rejoins    == <<Does(n1, "forces"), Stops(n3), Invites(n3, Node \ {n1, n2}), Sto
 
 Three == {{n1, n2, n3}}
 
-(* n3 is one of three voters of an era that acts.                           *)
+(* Some system acts, and n3 has a list of a later era with three voters.    *)
 IsBackInEra == Acting # {} /\ disk[n3].list.era > 0 /\ Cardinality(disk[n3].list.voters) = 3
 
-(* It has restarted the earlier era with the evicted nodes.                 *)
+(* A case that the model must reach: n3 is back in the new era, after it    *)
+(* has restarted the earlier era with the evicted nodes.                    *)
 SometimesRejoinsInv == IsBackInEra => disk[n3].system.generation = 1
 
-(* It has only accepted the forced view, and still counts.                  *)
+(* A case that the model must reach: n3 is back in the new era, has only    *)
+(* accepted the forced view without installing it, and still counts in a    *)
+(* restart.                                                                 *)
 SometimesKeepsVotesInv == IsBackInEra /\ disk[n3].view.list.era = 0 => ~ disk[n3].counts
 
-(* The operator hands the cluster over to one node.                         *)
+(* The lists with which an operator hands the cluster over to a single      *)
+(* node.                                                                    *)
 Successors(list) == {Changed(list, {n}, {}, {}) : n \in Members(list)}
 
-(* The same, but the others stay as learners.                               *)
+(* The lists in which a single node is the only voter, and the other        *)
+(* members stay as learners.                                                *)
 Demotions(list) == {Changed(list, {n}, Members(list) \ {n}, {}) : n \in Members(list)}
 =============================================================================

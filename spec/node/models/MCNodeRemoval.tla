@@ -15,7 +15,8 @@ Next ==
 Spec == NodeRemovalInit /\ [][Next]_vars
 
 (* Each step can be taken when it is due, and has its effect. In            *)
-(* particular, a node whose request was overtaken raises again.             *)
+(* particular, a node whose request was overtaken by another change of the  *)
+(* list can raise the watermark again.                                      *)
 AbleInv ==
     \A n \in Node :
         LET stays   == n \in Listed(n) /\ asked[n] = {}

@@ -1,6 +1,7 @@
 ---------------------------- MODULE MCReplacement ----------------------------
 (****************************************************************************)
-(* The case that a model of Replacement must reach. It needs no bounds.     *)
+(* A case that a model of Replacement must reach. Replacement needs no      *)
+(* bounds.                                                                  *)
 (****************************************************************************)
 EXTENDS Replacement
 

@@ -1,14 +1,18 @@
 ------------------------- MODULE MCAsyncUpdates_Bugs -------------------------
 (****************************************************************************)
-(* Planted bugs of AsyncUpdates. Each is put in place of IsInOrder.         *)
+(* Planted bugs of AsyncUpdates. Each is a definition that is wrong on      *)
+(* purpose. A model in models.toml puts it in place of the right            *)
+(* definition, and TLC must then find a violation.                          *)
 (****************************************************************************)
 EXTENDS MCAsyncUpdates
 
-(* A release does not wait for the updates before it. So the next holder    *)
-(* may read a replica that lacks one.                                       *)
+(* Planted bug: a release of the semaphore is delivered without waiting for *)
+(* the updates that were sent before it. So the next holder may read a      *)
+(* replica that lacks an update.                                            *)
 ReleaseOvertakes(m, x) == {y \in causes[x] : ~ (x.kind = "V" /\ y.kind = "update")} \subseteq delivered[m]
 
-(* A message waits only for the earlier ones of its own sender. So a third  *)
-(* process may apply the updates of two holders the wrong way round.        *)
+(* Planted bug: a message waits only for the earlier messages of its own    *)
+(* sender. So a third process may apply the updates of two holders in the   *)
+(* wrong order.                                                             *)
 OnlyFifo(m, x) == {y \in causes[x] : y.sender = x.sender} \subseteq delivered[m]
 =============================================================================

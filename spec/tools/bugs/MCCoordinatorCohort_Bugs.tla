@@ -1,27 +1,32 @@
 ---------------------- MODULE MCCoordinatorCohort_Bugs -----------------------
 (****************************************************************************)
-(* Planted bugs of CoordinatorCohort. Each is put in place of a definition  *)
-(* by a configuration, MCCoordinatorCohort_<Bug>.                           *)
+(* Planted bugs of CoordinatorCohort. Each is a definition that is wrong on *)
+(* purpose. A model in models.toml puts it in place of the right            *)
+(* definition, and TLC must then find a violation.                          *)
 (****************************************************************************)
 EXTENDS MCCoordinatorCohort
 
-(* The cohorts get no copy of the reply: the next one replies again.        *)
+(* Planted bug: the cohorts get no copy of the coordinator's reply. So the  *)
+(* next cohort may reply again.                                             *)
 NoCopy == {Caller}
 
-(* A cohort takes over before it has read what the coordinator sent last.   *)
+(* Planted bug: a cohort takes over before it has read the coordinator's    *)
+(* last messages.                                                           *)
 Hasty(p) == crashed
 
-(* A member that is not a participant does not reply: the caller waits      *)
-(* forever when all participants have failed.                               *)
+(* Planted bug: a member that is not a participant sends no null reply. So  *)
+(* the caller waits for ever when all participants have failed.             *)
 Silent(p) == FALSE
 
-(* Cohorts send null replies: the caller gives up although one takes over.  *)
+(* Planted bug: the cohorts send null replies. So the caller gives up,      *)
+(* although a cohort takes over.                                            *)
 CohortsPass(p) == p # Line[1]
 
-(* A stopping member begins new actions, and cuts them off when it leaves.  *)
+(* Planted bug: a stopping member begins new actions, and interrupts them   *)
+(* when it leaves.                                                          *)
 KeepsAccepting(p) == TRUE
 
-(* A member that leaves counts as crashed: the outcome of an action that    *)
-(* nobody has begun is unknown.                                             *)
+(* Planted bug: a member that leaves counts as crashed. So a cohort         *)
+(* believes that the action may have run, although nobody has begun it.     *)
 NoFarewell(p) == Seen(p, "decline")
 =============================================================================

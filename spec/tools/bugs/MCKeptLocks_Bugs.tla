@@ -1,29 +1,35 @@
 -------------------------- MODULE MCKeptLocks_Bugs ---------------------------
 (****************************************************************************)
-(* Planted bugs of KeptLocks. Each is put in place of a definition by a     *)
-(* configuration, <Model>_<Bug>, with the bounds of a model that holds.     *)
+(* Planted bugs of KeptLocks. Each is a definition that is wrong on         *)
+(* purpose. A model in models.toml puts it in place of the right            *)
+(* definition, and TLC must then find a violation.                          *)
 (****************************************************************************)
 EXTENDS MCKeptLocks
 
-(* A service restarts without its locks, as it did up to 0.13.0.            *)
+(* Planted bug: a service restarts without its locks, as it did up to       *)
+(* 0.13.0.                                                                  *)
 ForgetsLocks == NoClaim
 
-(* The service restarts before the holder of an ordinary lock has stopped.  *)
+(* Planted bug: the service restarts before the holder of an ordinary lock  *)
+(* has stopped.                                                             *)
 RestartsAtOnce == TRUE
 
-(* The holder begins before the log has its grant.                          *)
+(* Planted bug: the holder begins before the log has its grant.             *)
 BeginsAtOnce(p) == TRUE
 
-(* The holder stops repeating its release before the log has it.            *)
+(* Planted bug: the holder stops repeating its release before the release   *)
+(* is logged.                                                               *)
 ReleasesOnce(p) == isUp
 
-(* A holder takes the end of the service for proof that the log has its     *)
-(* release, as in 0.14.0.                                                   *)
+(* Planted bug: a holder takes the end of the service as proof that its     *)
+(* release is logged, as in 0.14.0.                                         *)
 EndsWithService(p) == isUp => logged.request # own[p].request
 
-(* A worker can give back only a lock whose token it knows, as in 0.14.0.   *)
+(* Planted bug: a worker can release a lock only if it knows the fencing    *)
+(* token, as in 0.14.0.                                                     *)
 NeedsToken(p) == own[p].token # 0 /\ claim.token = own[p].token
 
-(* A release names only the lock, so a repetition frees the next holder's.  *)
+(* Planted bug: a release names only the lock, and not the request. So a    *)
+(* repeated release frees the lock of the next holder.                      *)
 ReleasesAnyClaim(p) == TRUE
 =============================================================================

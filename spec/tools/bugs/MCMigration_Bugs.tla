@@ -1,31 +1,40 @@
 -------------------------- MODULE MCMigration_Bugs ---------------------------
 (****************************************************************************)
-(* Planted bugs of Migration. Each is put in place of a definition by a     *)
-(* configuration, MCMigration_<Bug>.                                        *)
+(* Planted bugs of Migration. Each is a definition that is wrong on         *)
+(* purpose. A model in models.toml puts it in place of the right            *)
+(* definition, and TLC must then find a violation.                          *)
 (****************************************************************************)
 EXTENDS MCMigration
 
-(* A process that announces itself twice succeeds two members.              *)
+(* Planted bug: a process that announces itself twice becomes the successor *)
+(* of two members.                                                          *)
 SucceedsTwo(old, new) == {c \in successors : c[1] = old}
 
-(* The place is lost if the old member fails first.                         *)
+(* Planted bug: the successor does not get the old member's rank if that    *)
+(* member fails before the handover.                                        *)
 InheritsNoPlace(v) == {}
 
-(* A successor gets a place of its own when it joins.                       *)
+(* Planted bug: a successor gets a rank of its own when it joins, like an   *)
+(* ordinary member.                                                         *)
 JoinsAsUsual(p) == p \notin Range(view)
 
-(* The announcement of a successor that gives up stays.                     *)
+(* Planted bug: the announcement of a successor stays in force after the    *)
+(* successor has given up.                                                  *)
 KeepsAnnouncement(p) == successors
 
-(* A successor that has the place still waits to replace its predecessor.   *)
+(* Planted bug: a successor that has taken over the rank still waits to     *)
+(* replace its predecessor.                                                 *)
 StaysSuccessor(Q) == Q
 
-(* An inherited lock gets no heir.                                          *)
+(* Planted bug: a lock that has passed to a successor once does not pass on *)
+(* at the next migration.                                                   *)
 InheritsOnce == IF inherited' THEN {} ELSE Heir'
 
-(* A successor that has given up remains the heir.                          *)
+(* Planted bug: a successor that has given up still gets the lock when the  *)
+(* holder leaves.                                                           *)
 KeepsHeir == IF Heir' = {} /\ holder' = holder THEN heir ELSE Heir'
 
-(* The lock of an entry that is cut off passes to the successor.            *)
+(* Planted bug: if the old member leaves while a running entry holds the    *)
+(* lock, the lock passes to the successor, which does not know of it.       *)
 InheritsFromEntry == IF owner' = {} THEN SuccessorsOf(holder)' ELSE Heir'
 =============================================================================

@@ -1,15 +1,20 @@
 ----------------------- MODULE MCReadsStandstill_Bugs ------------------------
 (****************************************************************************)
-(* Planted bugs of the standstill. Each is put in place of a definition.    *)
+(* Planted bugs of the standstill in Reads, in which a member applies no    *)
+(* updates until all members have confirmed its replica. Each definition    *)
+(* here is wrong on purpose, and a model puts it in place of the right one. *)
 (****************************************************************************)
 EXTENDS MCReadsStandstill
 
-(* A member applies further updates while it waits for the answers.         *)
+(* Planted bug: a member applies further updates while it waits for the     *)
+(* others to confirm its replica.                                           *)
 ReadsOn(p, k) == TRUE
 
-(* A standstill succeeds without the answer of a member that has failed.    *)
+(* Planted bug: a member takes its replica for confirmed without the answer *)
+(* of a member that has failed.                                             *)
 IgnoresFailed(p) == {n \in NodesIn(replica[p]) : phase[n] = "serving"}
 
-(* A read returns the replica as it is after a barrier.                     *)
+(* Planted bug: after a barrier, a read returns the current replica,        *)
+(* including the updates that have arrived during the barrier.              *)
 TrustsBarrier(r) == HasPassedBarrier(r)
 =============================================================================

@@ -1,34 +1,40 @@
 ---------------------------- MODULE MCReads_Bugs -----------------------------
 (****************************************************************************)
-(* Planted bugs of Reads. Each is put in place of a definition.             *)
+(* Planted bugs of Reads. Each is a definition that is wrong on purpose. A  *)
+(* model in models.toml puts it in place of the right definition, and TLC   *)
+(* must then find a violation.                                              *)
 (****************************************************************************)
 EXTENDS MCReadsGuards
 
-(* A read returns at once, although it has seen an unconfirmed update.      *)
+(* Planted bug: a read returns at once, although it has seen an unconfirmed *)
+(* update.                                                                  *)
 SkipsGate(n, k) == TRUE
 
-(* When its own update returns, a member takes the later ones in its        *)
-(* replica for confirmed, too.                                              *)
+(* Planted bug: when its own update returns, a member takes the later       *)
+(* updates in its replica for confirmed too.                                *)
 TrustsOwnUpdate(p, c, a) == phase[p] = "serving"
 
-(* A watch shows again what it has shown.                                   *)
+(* Planted bug: a watch reports a version that it has already reported.     *)
 WatchesAgain(p, version) == TRUE
 
-(* One answer to a barrier suffices.                                        *)
+(* Planted bug: a barrier is passed with the answer of one member, instead  *)
+(* of all.                                                                  *)
 AsksOneMember(r) == r.heard # {}
 
-(* A member answers the barrier of one that is no longer in its view.       *)
+(* Planted bug: a member answers the barrier of a reader that is no longer  *)
+(* in its view.                                                             *)
 AnswersTheExcluded(n, k, r) == Elements(r.version) \subseteq Elements(Prefix(data[n], k))
 
-(* A linearizable read skips the view check.                                *)
+(* Planted bug: a linearizable read skips the view check.                   *)
 SkipsCheck(n) == TRUE
 
-(* An answer names the view in which the update was delivered, even if a    *)
-(* flush has placed it.                                                     *)
+(* Planted bug: an answer names the view in which the update was delivered, *)
+(* even if the update got its position only in the flush that ended that    *)
+(* view.                                                                    *)
 NamesOldView(n) == TRUE
 
-(* Once an update is settled, the caller takes the result of any member,    *)
-(* even of a failed one.                                                    *)
+(* Planted bug: once an update is confirmed, the caller takes the result of *)
+(* any member, even of a failed one that had another order.                 *)
 TakesAnyResult(a, c) ==
     c \in Elements(a.version) /\ \E b \in answers : c \in Elements(Prefix(b.version, b.inherited))
 =============================================================================

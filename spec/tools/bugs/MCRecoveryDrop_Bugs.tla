@@ -1,9 +1,12 @@
 ------------------------- MODULE MCRecoveryDrop_Bugs -------------------------
 (****************************************************************************)
-(* A planted bug of MCRecoveryDrop, put in place of a definition.           *)
+(* Planted bugs of MCRecoveryDrop. Each is a definition that is wrong on    *)
+(* purpose. A model in models.toml puts it in place of the right            *)
+(* definition, and TLC must then find a violation.                          *)
 (****************************************************************************)
 EXTENDS MCRecoveryDrop
 
-(* A joiner drops its log as soon as it has the state of the group.         *)
+(* Planted bug: a joiner deletes its old log as soon as it has the state of *)
+(* the group, before the watermark has passed that log.                     *)
 DropsAnyLog(n) == TRUE
 =============================================================================

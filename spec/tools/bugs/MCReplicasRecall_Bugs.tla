@@ -1,16 +1,21 @@
 ------------------------ MODULE MCReplicasRecall_Bugs ------------------------
 (****************************************************************************)
-(* Planted bugs of ReplicasRecall. Each is put in place of a definition.    *)
+(* Planted bugs of ReplicasRecall. Each is a definition that is wrong on    *)
+(* purpose. A model in models.toml puts it in place of the right            *)
+(* definition, and TLC must then find a violation.                          *)
 (****************************************************************************)
 EXTENDS MCReplicasRecall
 
-(* A member need not recall the joiners of a donor that is gone.            *)
+(* Planted bug: a member need not ask joiners to check their replicas when  *)
+(* their donor is gone without an answer.                                   *)
 RecallsNobody(d) == {}
 
-(* A member that was gone before the question counts as agreeing.           *)
+(* Planted bug: a member that is gone without having answered counts as     *)
+(* agreeing with the sender of a recall.                                    *)
 TrustsTheUnasked(d) == {Gets(d.update) \cup Silent(d)}
 
-(* The doubt of a recalled joiner comes before one that it has answered. So *)
-(* it leaves, although another member is leaving on its word.               *)
+(* Planted bug: the doubt of a recalled joiner is ordered before a doubt    *)
+(* for which the joiner has vouched. So the joiner leaves, although another *)
+(* member is leaving because of the joiner's answer.                        *)
 LeavesAfterVouching(j) == 0
 =============================================================================

@@ -1,43 +1,55 @@
 --------------------------- MODULE MCReplicas_Bugs ---------------------------
 (****************************************************************************)
-(* Planted bugs of Replicas. Each is put in place of a definition by a      *)
-(* configuration, <Model>_<Bug>, with the bounds of a model that holds.     *)
+(* Planted bugs of Replicas. Each is a definition that is wrong on purpose. *)
+(* A model in models.toml puts it in place of the right definition, and TLC *)
+(* must then find a violation.                                              *)
 (****************************************************************************)
 EXTENDS MCReplicas
 
-(* A member in doubt answers at once.                                       *)
+(* Planted bug: a member that doubts its own replica vouches for it at      *)
+(* once.                                                                    *)
 NeverDefers(q, p, d) == FALSE
 
-(* A member in doubt answers nobody.                                        *)
+(* Planted bug: a member that doubts its own replica vouches to nobody,     *)
+(* whatever the order of the doubts.                                        *)
 AlwaysDefers(q, p, d) == doubts[q] # {}
 
-(* Doubts at the same place are not ordered by rank.                        *)
+(* Planted bug: two doubts with the same logical time are not ordered by    *)
+(* the members' addresses.                                                  *)
 IgnoresRank(q, e, p, d) == e.place < d.place
 
-(* The place only counts the member's own updates, so a member that has     *)
-(* answered can come to a smaller doubt.                                    *)
+(* Planted bug: a member's clock counts only its own updates. So a member   *)
+(* that has vouched can later get a doubt that is ordered before the one    *)
+(* that it has answered.                                                    *)
 NoLogicalClock(q, p, d) == place[q]
 
-(* A question overtakes its update, which has not raised there yet.         *)
+(* Planted bug: a question about an update overtakes the update. So a       *)
+(* member answers "succeeded" before it has applied the update.             *)
 AnswersEarly(q, u) == TRUE
 
-(* The first answer settles a doubt.                                        *)
+(* Planted bug: a member stops doubting its replica at the first answer,    *)
+(* without waiting for the other members.                                   *)
 FirstAnswerSettles(p, d) == d.answered # {} \/ d.asked \cap In = {}
 
-(* A member in doubt gives its state to a joiner without saying so.         *)
+(* Planted bug: a member that doubts its replica gives its state to a       *)
+(* joiner without saying so.                                                *)
 DonatesInDoubt(q) == FALSE
 
-(* The rule below level 16: a member in doubt withholds its state.          *)
+(* Planted bug: a member that doubts its replica withholds its state from a *)
+(* joiner. This was the rule below protocol level 16.                       *)
 WithholdsState(q) == doubts[q] = {}
 
-(* A member leaves on the word of one that is known to be gone.             *)
+(* Planted bug: a member leaves because another member has vouched,         *)
+(* although it knows that this member has crashed.                          *)
 LeavesOnAnyYes(d) == d.asks # "donor" /\ d.vouchers # {}
 
-(* A joiner vouches to its donor for the copy that the donor has given it.  *)
+(* Planted bug: a joiner vouches to its donor for the copy that the donor   *)
+(* itself has given it.                                                     *)
 VouchesToDonor(q, p, d) == FALSE
 
 
-(* The exception is dropped: a joiner may have the effect of an update from *)
-(* a member that is gone before it is asked.                                *)
+(* Planted bug: Agreement is claimed without its exception. But a joiner    *)
+(* may have the effect of an update from a donor that is gone before it is  *)
+(* asked.                                                                   *)
 NoException(u) == FALSE
 =============================================================================

@@ -1,9 +1,12 @@
 ----------------------- MODULE MCReplicatedLocks_Bugs ------------------------
 (****************************************************************************)
-(* Planted bugs of ReplicatedLocks. Each is put in place of a definition.   *)
+(* Planted bugs of ReplicatedLocks. Each is a definition that is wrong on   *)
+(* purpose. A model in models.toml puts it in place of the right            *)
+(* definition, and TLC must then find a violation.                          *)
 (****************************************************************************)
 EXTENDS MCReplicatedLocks
 
-(* Transactions skip the uniform phase, as the updates of a logged Map do.  *)
+(* Planted bug: the requests of transactions are plain ABCASTs, like the    *)
+(* updates of a logged Map, instead of uniform ones.                        *)
 AlwaysPlain(entry) == "abcast"
 =============================================================================

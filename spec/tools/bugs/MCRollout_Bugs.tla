@@ -1,25 +1,31 @@
 --------------------------- MODULE MCRollout_Bugs ----------------------------
 (****************************************************************************)
-(* Planted bugs of Rollout. Each is put in place of a definition by a       *)
-(* configuration, <Model>_<Bug>, with the bounds of a model that holds.     *)
+(* Planted bugs of Rollout. Each is a definition that is wrong on purpose.  *)
+(* A model in models.toml puts it in place of the right definition, and TLC *)
+(* must then find a violation.                                              *)
 (****************************************************************************)
 EXTENDS MCRollout
 
-(* A tool is used as soon as a member has it.                               *)
+(* Planted bug: a new tool accepts updates as soon as one member has it.    *)
 UsedAtOnce(p) == tool[p] # "absent"
 
-(* The GBCAST counts in a later view, too.                                  *)
+(* Planted bug: the GBCAST that enables the tool also counts in a later     *)
+(* view, which may have a member without the tool.                          *)
 CountsInAnyView(n) == TRUE
 
-(* The GBCAST counts only in the view after the one in which it was sent.   *)
+(* Planted bug: the GBCAST that enables the tool counts only in the view    *)
+(* after the one in which it was sent.                                      *)
 CountsInNextView(n) == n + 1 = number
 
-(* A member without the tool may join after it was enabled.                 *)
+(* Planted bug: a member without the tool may join after the tool was       *)
+(* enabled.                                                                 *)
 AnybodyJoins(hasIt) == TRUE
 
-(* A restart enables every tool that the restarting member has.             *)
+(* Planted bug: a restart enables every tool that the restarting member     *)
+(* has.                                                                     *)
 RestartEnables(lobby, said) == TRUE
 
-(* A member that is alone enables its tools.                                *)
+(* Planted bug: a member that is alone enables its new tools, although an   *)
+(* update needs more members.                                               *)
 OneIsEnough(S) == TRUE
 =============================================================================

@@ -1,35 +1,43 @@
 ------------------------ MODULE MCSessionWrites_Bugs -------------------------
-(* Planted bugs of SessionWrites. Each is put in place of a definition by a *)
-(* configuration, <Model>_<Bug>, with the bounds of a model that holds.     *)
+(* Planted bugs of SessionWrites. Each is a definition that is wrong on     *)
+(* purpose. A model in models.toml puts it in place of the right            *)
+(* definition, and TLC must then find a violation.                          *)
 EXTENDS MCSessionWrites
 
-(* The members have no memory of results.                                   *)
+(* Planted bug: the members do not remember the results of writes, and so   *)
+(* apply a repeated write again.                                            *)
 RemembersNothing(n) == FALSE
 
-(* The members forget the result at the floor, which is still waited for.   *)
+(* Planted bug: the members forget the result of the oldest write for which *)
+(* the session's holder still waits.                                        *)
 ForgetsEarly(rs, floor) == {r \in rs : r[1] > floor}
 
-(* The floor is the last write, as if the earlier ones had returned.        *)
+(* Planted bug: the session's holder tells the members that it waits only   *)
+(* for its last write, as if the earlier writes had returned.               *)
 SkipsWaiting == CHOOSE n \in Waiting : \A m \in Waiting : m <= n
 
-(* The members apply a write of which they can know nothing.                *)
+(* Planted bug: the members apply a write although they may have forgotten  *)
+(* its earlier result.                                                      *)
 AcceptsForgotten(n) == TRUE
 
-(* The log has the data, but not the results.                               *)
+(* Planted bug: the log has the data, but not the remembered results of the *)
+(* writes.                                                                  *)
 LogsOnlyData(s) == [s EXCEPT !.results = {}]
 
-(* A result is returned before it is logged.                                *)
+(* Planted bug: a result is returned before it is logged.                   *)
 ReturnsUnlogged == TRUE
 
-(* The memory continues in a new era.                                       *)
+(* Planted bug: the members keep the session and its remembered results in  *)
+(* a new era, although writes may have been given up.                       *)
 SurvivesEra(s) == s
 
-(* The members serve the attempts in the order in which they come.          *)
+(* Planted bug: the members serve the writes in the order in which they     *)
+(* arrive, and not in the order of their calls.                             *)
 ServesAnyOrder(m) == TRUE
 
-(* The members do not remember that a write is withdrawn.                   *)
+(* Planted bug: the members do not remember that a write is withdrawn.      *)
 ForgetsWithdrawal(m) == IF m.withdraws THEN {} ELSE {<<m.number, ResultOf(m)>>}
 
-(* The members keep every result.                                           *)
+(* Planted bug: the members never forget the result of a write.             *)
 KeepsAll(rs, floor) == rs
 =============================================================================

@@ -1,37 +1,48 @@
 --------------------------- MODULE MCSickness_Bugs ---------------------------
 (****************************************************************************)
-(* Planted bugs of Sickness. Each is put in place of a definition by a      *)
-(* configuration, <Model>_<Bug>, with the bounds of a model that holds.     *)
+(* Planted bugs of Sickness. Each is a definition that is wrong on purpose. *)
+(* A model in models.toml puts it in place of the right definition, and TLC *)
+(* must then find a violation.                                              *)
 (****************************************************************************)
 EXTENDS MCSickness
 
-(* A member vouches while it asks.                                          *)
+(* Planted bug: a member confirms to others that it is healthy while it is  *)
+(* itself asking to leave.                                                  *)
 VouchesWhileAsking(q) == TRUE
 
-(* A member vouches as soon as a burst has ended.                           *)
+(* Planted bug: a member confirms that it is healthy as soon as its disk is *)
+(* fast again, although it has just had slow writes.                        *)
 ForgetsBurst(q) == q \notin slow
 
-(* One voucher is enough.                                                   *)
+(* Planted bug: a slow member leaves when one other member has confirmed    *)
+(* that it is healthy, instead of a majority.                               *)
 TrustsOne(S) == S # {}
 
-(* A member waits until all holders have vouched.                           *)
+(* Planted bug: a slow member waits for a confirmation of health from every *)
+(* node with a log, even its own.                                           *)
 WaitsForAll(S) == S = Holder
 
-(* A node sits out its probation although it is needed.                     *)
+(* Planted bug: a node or member waits out its probation although it is     *)
+(* needed.                                                                  *)
 IsNeverNeeded(p) == FALSE
 
-(* The probation does not grow.                                             *)
+(* Planted bug: the wait before a return (the probation) does not grow with *)
+(* repeated departures.                                                     *)
 StaysShort(s) == Min(Earned(strikes[s]), 1)
 
-(* Only members have a probation.                                           *)
+(* Planted bug: only members wait before they return. A node returns at     *)
+(* once.                                                                    *)
 NodeReturnsAtOnce(s) == s = Node(s[1]) \/ IsNeeded(s[1]) \/ (s[1] \notin Behind /\ well[s] >= Probation(s))
 
-(* A node also serves the probation of its member.                          *)
+(* Planted bug: the departures of a member also lengthen the wait of its    *)
+(* node before a return.                                                    *)
 BlamesTheNode(s) == Earned(strikes[s] + (IF s = Node(s[1]) THEN strikes[Member(s[1])] ELSE 0))
 
-(* The time of one probation also counts for the next.                      *)
+(* Planted bug: the time that was waited before one return also counts for  *)
+(* the next return.                                                         *)
 KeepsWellTime(n) == n
 
-(* The cause is forgotten, and the strikes are not.                         *)
+(* Planted bug: an old record loses the cause that the status shows, but    *)
+(* its departures still delay a return.                                     *)
 KeepsStrikes(n) == n
 =============================================================================

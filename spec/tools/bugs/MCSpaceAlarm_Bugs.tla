@@ -1,23 +1,28 @@
 -------------------------- MODULE MCSpaceAlarm_Bugs --------------------------
 (****************************************************************************)
-(* Planted bugs of SpaceAlarm. Each is put in place of a definition by a    *)
-(* configuration, <Model>_<Bug>, with the bounds of a model that holds.     *)
+(* Planted bugs of SpaceAlarm. Each is a definition that is wrong on        *)
+(* purpose. A model in models.toml puts it in place of the right            *)
+(* definition, and TLC must then find a violation.                          *)
 (****************************************************************************)
 EXTENDS MCSpaceAlarm
 
-(* A member refuses growth when its own disk is full.                       *)
+(* Planted bug: a member refuses an update because its own disk is full,    *)
+(* before the alarm is delivered to all.                                    *)
 RefusesAlone(p, grows) == grows /\ (raised[p] # {} \/ IsFull(p))
 
-(* The alarm comes when the log alone has taken all but the reserve.        *)
+(* Planted bug: the alarm leaves no room for a checkpoint. It comes only    *)
+(* when the log alone has almost filled the disk.                           *)
 NoRoomForCheckpoint(p) == Size[p] - log[p] - Reserve \div 2
 
-(* The claim of a log leaves out the history in its next checkpoint.        *)
+(* Planted bug: a member overlooks the space that the history of recent     *)
+(* changes will take in its next checkpoint.                                *)
 IgnoresHistory(p) == 2 * log[p]
 
-(* Deletions are refused, too.                                              *)
+(* Planted bug: during an alarm, the members also refuse deletions.         *)
 RefusesDeletions(p, grows) == raised[p] # {}
 
-(* An alarm is ignored if a view has overtaken it.                          *)
+(* Planted bug: an alarm is ignored if it is delivered in a later view than *)
+(* it was sent in.                                                          *)
 IgnoresOvertakenAlarm(alarms, p, message) ==
     IF ~ message.full THEN alarms \ {p} ELSE IF message.view = number THEN alarms \cup {p} ELSE alarms
 =============================================================================

@@ -1,7 +1,8 @@
 --------------------------- MODULE MCAsyncUpdates ----------------------------
 (****************************************************************************)
-(* Bounds for model checking AsyncUpdates. A turn of a process begins with  *)
-(* its P, and ends with its V or its failure.                               *)
+(* Bounds for model checking AsyncUpdates. A process's turn begins when it  *)
+(* asks for the semaphore (P), and ends when it releases the semaphore (V)  *)
+(* or fails.                                                                *)
 (****************************************************************************)
 EXTENDS AsyncUpdates
 
@@ -26,14 +27,16 @@ Next ==
 
 Spec == AsyncUpdatesInit /\ [][Next]_vars
 
-(* A holder has sent an update while a replica still lacks one of an        *)
-(* earlier holder. So nobody has waited for that replica.                   *)
+(* A case that the model must reach: a holder has sent an update while a    *)
+(* replica still lacks the update of an earlier holder. It shows that       *)
+(* nobody has waited for that replica.                                      *)
 SometimesLagsInv ==
     ~ \E m \in Member \cap Survivors, p \in Process :
         /\ phase[p] = "updating" /\ replica[m] = <<>> /\ Len(seen[p]) = 2
         /\ seen[p][1].sender # p /\ seen[p][2].sender = p
 
-(* An update is lost although its sender has released the semaphore.        *)
+(* A case that the model must reach: an update is lost although its sender  *)
+(* has released the semaphore.                                              *)
 SometimesLostAfterReleaseInv ==
     ~ \E x, v \in Sent : x.kind = "update" /\ v.kind = "V" /\ x \in causes[v] /\ IsLost(x)
 =============================================================================

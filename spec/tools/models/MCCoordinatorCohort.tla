@@ -1,7 +1,7 @@
 ------------------------- MODULE MCCoordinatorCohort -------------------------
 (****************************************************************************)
-(* A few participants and another member. Any of them may crash at any      *)
-(* step.                                                                    *)
+(* Bounds for model checking CoordinatorCohort: a few participants, and one *)
+(* other member. Any of them may crash at any step.                         *)
 (****************************************************************************)
 EXTENDS CoordinatorCohort, TLC
 
@@ -19,12 +19,14 @@ SometimesUnansweredInv == ~ Unanswered
 Reads(kind) == {events[i].by : i \in {j \in 1..read[Caller] : events[j].kind = kind}}
 AtRestInv == ~ ENABLED <<Work>>_vars => Reads("reply") # {} \/ Participant \subseteq Reads("fail")
 
-(* The guarantees take a member that leaves without a farewell for crashed. *)
-(* Here nobody crashes, so they have no such excuse.                        *)
+(* The runs in which members stop, but none crashes. The guarantees count a *)
+(* member that leaves without a farewell as crashed, and so would overlook  *)
+(* a missing farewell. These runs can reveal it.                            *)
 NoCrashSpec == CohortInit /\ [][Work \/ \E p \in Member : Stop(p) \/ BeginLeaving(p) \/ Leave(p)]_vars
 
-(* Smooth Stop. Without crashes, no coordinator is in doubt, and the caller *)
-(* gets no error until the block of the last participant has ended.         *)
+(* Smooth Stop. Without crashes, no coordinator believes that the action    *)
+(* may already have run, and the caller gets no error before the last       *)
+(* participant begins to leave.                                             *)
 SmoothStopInv ==
     /\ \A p \in acting : ~ InDoubt(p)
     /\ Unanswered => Line[Len(Line)] \in leaving

@@ -1,7 +1,8 @@
 ---------------------------- MODULE MCGracePeriod ----------------------------
 (****************************************************************************)
-(* Bounds for model checking GracePeriod: the generations in which the      *)
-(* service can crash. It lowers the watermark only in the first.            *)
+(* Bounds for model checking GracePeriod: the generations of the watermark  *)
+(* in which the service may crash. A running service lowers the watermark   *)
+(* only in the first generation.                                            *)
 (****************************************************************************)
 EXTENDS GracePeriod
 
@@ -19,8 +20,8 @@ Spec == GracePeriodInit /\ [][Next]_vars
 
 LiveSpec == Spec /\ WF_vars(Tick) /\ WF_vars(Lower) /\ WF_vars(Open) /\ WF_vars(Spread) /\ WF_vars(EndLowering)
 
-(* The generations end when the crashes do: the last restart begins at most *)
-(* two. Otherwise no confirmation would stay valid.                         *)
+(* New generations stop when the crashes stop: the last restart begins at   *)
+(* most two. If they continued, no confirmation of a lock would stay valid. *)
 GenerationsEndInv == mark.generation <= GenerationMax + 2
 
 SometimesReclaimedInv == ~ \E p \in Worker : phase = "lowered" /\ trust[p] > 0

@@ -1,11 +1,12 @@
 -------------------------- MODULE MCGroupRpcEntries --------------------------
 (****************************************************************************)
-(* The guarantees of GroupRpc compare the outcome with what the members     *)
-(* have sent. This model also remembers how their entries have ended.       *)
+(* A model of GroupRpc that also records how each member's entry has ended. *)
+(* The guarantees of GroupRpc only compare the call's outcome with what the *)
+(* members have sent.                                                       *)
 (****************************************************************************)
 EXTENDS MCGroupRpc
 
-VARIABLE ended     \* for each of Answers, the members whose entries have ended with it
+VARIABLE ended     \* for each kind of answer, the members whose entries have ended with it
 
 EntriesNext ==
     \/ \E m \in Member, what \in Answers : Serve(m, what) /\ ended' = [ended EXCEPT ![what] = @ \cup {m}]
@@ -16,8 +17,9 @@ EntriesSpec ==
     GroupRpcInit /\ quorum \in Quorums /\ ended = [what \in Answers |-> {}] /\ [][EntriesNext]_<<vars, ended>>
 
 (* Right Outcome. A call reports an error only if an entry has raised one.  *)
-(* It hides that of a survivor only if it has its number of replies. A call *)
-(* for one reply succeeds if the oldest member replies and survives.        *)
+(* It hides the error of a surviving member only if it has the number of    *)
+(* replies that it wants. A call for one reply succeeds if the oldest       *)
+(* member replies and survives.                                             *)
 RightOutcomeInv ==
     /\ outcome = "EntryFailed" => ended["error"] # {}
     /\ outcome = "Unanswered" \/ (outcome = "returns" /\ Number = All) => ended["error"] \subseteq failed

@@ -1,7 +1,8 @@
 --------------------------- MODULE MCKeptLocksLive ---------------------------
 (****************************************************************************)
-(* Progress of KeptLocks. If the service fails only so often, each worker   *)
-(* gets through its work and its release, and the lock ends up free.        *)
+(* A model of the progress of KeptLocks. If the service fails only finitely *)
+(* often, each worker completes its work and its release, and the lock ends *)
+(* up free.                                                                 *)
 (****************************************************************************)
 EXTENDS MCKeptLocks
 

@@ -1,7 +1,8 @@
 ----------------------------- MODULE MCMigration -----------------------------
 (****************************************************************************)
-(* Three processes join, fail and succeed each other, any number of times.  *)
-(* A view may have failures and a join together.                            *)
+(* Bounds for model checking Migration. Three processes join, fail and      *)
+(* succeed each other, any number of times. One change of view may have     *)
+(* both failures and a join.                                                *)
 (****************************************************************************)
 EXTENDS Migration, TLC
 
@@ -11,8 +12,8 @@ Next == MigrationNext(Process)
 
 Spec == MigrationInit /\ [][Next]_vars
 
-(* Two migrations at once take four processes. Here none of them leaves or  *)
-(* takes the lock.                                                          *)
+(* The steps of two simultaneous migrations, which need four processes. To  *)
+(* keep the model small, no process leaves or takes the lock.               *)
 PairsNext ==
     /\ MigrationNext(1..4)
     /\ successors' \subseteq {<<1, 3>>, <<2, 4>>} /\ Range(view) \subseteq Range(view') /\ holder' = {}
@@ -22,8 +23,10 @@ PairsSpec == MigrationInit /\ [][PairsNext]_vars
 SometimesTwoAtOnceInv    == Cardinality(SuccessorsOf(Range(places))) < 2
 SometimesYoungerFirstInv == places = SelectSeq(view, LAMBDA p : p \in Range(places))
 
-(* A joiner gets a place, or is the successor of a member that has one. A   *)
-(* successor that has joined is not replaced, and can take the place.       *)
+(* The processes that have announced that they will succeed a member with a *)
+(* rank. The formulas below check that a joiner gets a rank or is such a    *)
+(* successor, and that a successor that has joined is not displaced and can *)
+(* take the rank.                                                           *)
 Heirs == {c[2] : c \in {d \in successors : d[1] \in Range(places)}}
 PlacedProp == [][Range(view') \ Range(view) \subseteq Range(places') \cup Heirs]_vars
 

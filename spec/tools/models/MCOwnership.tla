@@ -1,8 +1,8 @@
 ----------------------------- MODULE MCOwnership -----------------------------
 (****************************************************************************)
-(* Bounds for model checking Ownership: the number of attempts. Restarts    *)
-(* are not bounded, so fairness is strong: at times the service runs long   *)
-(* enough.                                                                  *)
+(* Bounds for model checking Ownership: the number of attempts at the job.  *)
+(* Restarts of the service are not bounded. So we assume strong fairness,   *)
+(* which means that the service sometimes runs for long enough.             *)
 (****************************************************************************)
 EXTENDS Ownership
 
@@ -22,11 +22,14 @@ FairSpec ==
     /\ Spec /\ SF_vars(Write) /\ WF_vars(Tick(TRUE, 1))
     /\ \A p \in Worker : WF_vars(Notice(p)) /\ SF_vars(Expire(p)) /\ SF_vars(Reap(p))
 
-(* A service that restarts for ever never times a whole absence.            *)
+(* The fair runs in which restarts eventually stop interrupting the timing  *)
+(* of a worker's absence. A service that restarted for ever would never see *)
+(* a whole timeout pass.                                                    *)
 LiveSpec == FairSpec /\ <>[][~ Restart \/ absence' = absence]_vars
 
-(* The steps by which a worker gets its session back, and those that get    *)
-(* the job done. A worker gives the job back only if it was interrupted.    *)
+(* Recovers has the steps by which a worker gets its session back, and      *)
+(* Proceeds has the steps that get the job done. In these, a worker         *)
+(* releases the unfinished job only if it was interrupted.                  *)
 Recovers(p) == RegainLease(p) \/ Rejoin(p) \/ Renew(p)
 Proceeds ==
     \/ Write \/ Tick(TRUE, 1)
@@ -34,22 +37,22 @@ Proceeds ==
         \/ Take(p) \/ Begin(p) \/ (applied.attempt \in begun /\ Settle(p, work[p] # 0))
         \/ Notice(p) \/ Expire(p) \/ Reap(p) \/ Recovers(p)
 
-(* The Job Gets Done. When none of these steps is left, the logs say that   *)
-(* the job is done, unless no worker has a session.                         *)
+(* The Job Gets Done. When none of the steps in Proceeds is left, the logs  *)
+(* say that the job is done, unless no worker has a session.                *)
 JobGetsDoneInv == ~ logged.isDone /\ (\E p \in Worker : status[p] = "leased") => ENABLED <<Proceeds>>_vars
 
-(* A Session Resumes. A worker stays without its session only if that has   *)
-(* no timeout, or if the timeout is over and the job is no longer the       *)
-(* worker's or is being reaped.                                             *)
+(* A Session Resumes. A worker can get its session back, with two           *)
+(* exceptions. The session may have no timeout. Or its timeout has passed,  *)
+(* and the worker has lost the job or is about to lose it.                  *)
 SessionResumesInv ==
     \A p \in Worker : status[p] # "leased" /\ ~ ENABLED <<Recovers(p)>>_vars =>
         \/ p \notin Patient /\ IsGone(p)
         \/ p \in Patient /\ doubt[p] = Ticks /\ (applied.holder # p \/ p \in reaps)
 
 (* Stays Over. A session without a timeout is over when its worker is       *)
-(* excluded. For another, the timeout must have passed too, and neither the *)
-(* members nor their logs may still grant it the job. No renewal and no     *)
-(* grant brings such a session back.                                        *)
+(* excluded. For any other session, the timeout must have passed too, and   *)
+(* neither the members nor their logs may still grant it the job. No        *)
+(* renewal and no grant brings such a session back.                         *)
 IsOver(p) ==
     IF p \in Patient
     THEN status[p] \in {"gone", "rejoined"} /\ doubt[p] = Ticks /\ p \notin {applied.holder, logged.holder}

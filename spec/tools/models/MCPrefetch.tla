@@ -14,9 +14,10 @@ Next ==
                          \/ Forget(m) \/ Join(m) \/ Reject(m)
     \/ Skip \/ Receive \/ GiveUp \/ Leave
 
-(* Under LiveSpec, a member sends its last piece in the end. The joiner has *)
-(* to give up only if its member has forgotten it: otherwise, giving up     *)
-(* would hide that no fetch can succeed.                                    *)
+(* Spec has the bounded runs, and LiveSpec adds that a member eventually    *)
+(* sends its last piece. In LiveSpec, the joiner has to give up only if the *)
+(* member has forgotten it. If it always had to give up, that would hide a  *)
+(* bug by which no fetch can succeed.                                       *)
 Spec     == PrefetchInit /\ [][Next]_vars
 LiveSpec == /\ Spec /\ WF_vars(Receive) /\ WF_vars((\A m \in Member : kept[m].ticket # copy.ticket) /\ GiveUp)
             /\ \A m \in Member : SF_vars(Len(pieces) < Window /\ Send(m, TRUE)) /\ WF_vars(Join(m))

@@ -1,19 +1,22 @@
 ------------------------------- MODULE MCReads -------------------------------
 (****************************************************************************)
-(* Bounds for model checking Reads: those of MCRecovery, and who reads. A   *)
-(* call returns as soon as it can, which gives later calls most to show.    *)
+(* Bounds for model checking Reads: the bounds of MCRecovery, and which     *)
+(* clients read. A call returns as soon as it can, because that places the  *)
+(* strictest demands on later calls.                                        *)
 (****************************************************************************)
 EXTENDS Reads, MCRecovery
 
 CONSTANTS
     Readers,       \* the clients that read
-    MaxReads       \* after those of the script
+    MaxReads       \* how many reads may follow the reads of the script
 
 VARIABLE readsLeft
 
 all == <<readsVars, bounds, readsLeft>>
 
-(* A client that has yet to read finds its member at any point.             *)
+(* Member n may delay its steps even when no crash is left. That is so      *)
+(* while its client has yet to read, so that the read can find the member   *)
+(* in any state.                                                            *)
 ReaderLingers(n) == ~ Hurried \/ (n \in Readers /\ readsLeft > 0)
 
 OnlyFirstIsExcluded(name, n) == name # "crash" /\ (name = "shrink" => n = 1)
@@ -29,7 +32,8 @@ Passing(r) ==
 
 Answering(r) == {n \in Node \ r.heard : \E k \in {Answerable(n)} : k >= 0 /\ MayAnswerBarrier(n, k, r)}
 
-(* The last member that runs makes the updates.                             *)
+(* The client at the running member with the highest number makes the next  *)
+(* update.                                                                  *)
 Writes == MayUpdate /\ group # {} /\ Update(Greatest(group), NextId) /\ UNCHANGED readsLeft
 
 Reading ==
@@ -41,7 +45,8 @@ Watching ==
     /\ Free \/ NextIs("watch")
     /\ UNCHANGED <<dying, readsLeft>> /\ \E p \in Readers : \E k \in DOMAIN data[p] : Watch(p, k)
 
-\* In random runs, a service that is idle waits for the dice.
+\* Whether a step may change nothing. Random runs allow that, so that an idle service can wait until a fault is drawn
+\* (see MCReadsRandom).
 MayIdle == FALSE
 Idle    == MayIdle /\ UNCHANGED all
 
@@ -61,15 +66,17 @@ ReadingNext ==
             ELSE (Choosing /\ Follows) \/ Writes \/ Reading \/ Watching \/ Idle
     /\ Assumptions' = TRUE
 
-(* In a running service, each member has had a barrier.                     *)
+(* The initial state. If the service is already running, each member has    *)
+(* passed a barrier in the current view.                                    *)
 ReadingInit ==
     /\ Init /\ reads = {} /\ everywhere = [n \in Node |-> IF n \in group THEN 0 ELSE -1] /\ durable = everywhere
     /\ calls = <<>> /\ replies = <<>> /\ seen = [n \in Node |-> 1] /\ watched = seen /\ readsLeft = MaxReads
 
 ReadingSpec == ReadingInit /\ [][ReadingNext]_all
 
-(* Of calls that have returned, only what the clients have seen matters,    *)
-(* and that only while a read may come.                                     *)
+(* A read may still come, or is waiting. TLC distinguishes states only by   *)
+(* ReadingEssence. Of the calls that have returned, that includes only what *)
+(* the clients have seen, and only while a read may still come.             *)
 MayRead == readsLeft > 0 \/ script # <<>> \/ reads # {}
 
 ReadingEssence ==

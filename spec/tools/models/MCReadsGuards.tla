@@ -1,13 +1,15 @@
 ---------------------------- MODULE MCReadsGuards ----------------------------
 (****************************************************************************)
-(* One script for each guard or update whose absence loses data only in a   *)
-(* long run. The rules refuse a step of the script, or take it without      *)
-(* harm. A mutant that lacks the guard continues to a violation of Store or *)
-(* of an invariant.                                                         *)
+(* Scripted runs of Reads that test single conditions and assignments of    *)
+(* the specification, whose absence loses data only in a long run. The      *)
+(* correct rules refuse a step of each script, or take it without harm. A   *)
+(* mutant that lacks the condition continues to a violation of Store or of  *)
+(* an invariant.                                                            *)
 (*                                                                          *)
-(* The other models take a step only when it is due, and so repeat its      *)
-(* guards. Here a script can also try a step at once, with no guard but     *)
-(* those of the specification.                                              *)
+(* The other models take a step only when it is due, and so check the       *)
+(* step's conditions a second time. That would hide a missing condition.    *)
+(* Here a script can also try a step at once, with only the conditions of   *)
+(* the specification.                                                       *)
 (****************************************************************************)
 EXTENDS MCReadsScripted
 
@@ -22,8 +24,8 @@ Try(name, n) == At("try " \o name, n)
 Wipe         == Try("wipe", 1)       \* the watermarks are lost altogether
 New          == Among("new", {})     \* as the first step: the service has never run
 
-(* The founders run without logs. Client p has made the update that stands  *)
-(* for their state.                                                         *)
+(* The founders begin to run the service without logs. Their state counts   *)
+(* as one update, which client p has made.                                  *)
 RunUnlogged(p) ==
     LET Each(value, other) == [n \in Node |-> IF n \in Founders THEN value ELSE other] IN
     /\ Record(p, 1, "update") /\ sent' = {1} /\ group' = Founders /\ known' = [known EXCEPT !.starts = 1]
@@ -72,18 +74,19 @@ GuardsSpec == GuardsInit /\ [][GuardsNext]_all
 (* Steps out of turn                                                        *)
 (****************************************************************************)
 
-(* Node 3 has decided to restart the group, which the others have then      *)
-(* done, and confirmed an update.                                           *)
+(* A script in which node 3 decides to restart the group, but is slow. The  *)
+(* other nodes restart the group first, confirm an update, and crash.       *)
 Slow ==
     Blackout \o At("restart", 3) \o At("restart", 1) \o At("create", 1) \o Settle \o Joins(2) \o Commit \o At("crash", 1) \o At("crash", 2)
 
 Delivered == Put \o At("deliver", 1) \o At("deliver", 2) \o At("deliver", 3)
 
-(* The majority excludes node 3, confirms an update, and is lost. Node 3 is *)
-(* told to continue.                                                        *)
+(* A script in which the majority excludes node 3, confirms an update, and  *)
+(* crashes. An operator then forces a quorum of node 3 alone.               *)
 Outvoted == At("shrink", 3) \o Put \o Only({1, 2}) \o At("crash", 1) \o At("crash", 2) \o Try("quorum", 3)
 
-(* Node 4 is a voter beside 1 and 2, and has had no member.                 *)
+(* A script after which nodes 1, 2 and 4 are the voters, and node 4 has     *)
+(* never had a member.                                                      *)
 Beside == Pair \o At("add", 4) \o Settle \o At("promote", 4)
 
 OutOfTurn ==
@@ -99,7 +102,7 @@ OutOfTurn ==
      Beside \o Settle \o At("join", 4) \o Only({2, 4}) \o Try("cover", 4) \o Only({4}) \o OnlyAtFirst \o Unaware}
 
 (****************************************************************************)
-(* Raises in flight, and holders                                            *)
+(* Raises of the watermark in flight, and which nodes count as having a log *)
 (****************************************************************************)
 
 Covering ==
@@ -116,14 +119,15 @@ Covering ==
 (* Restarts                                                                 *)
 (****************************************************************************)
 
-(* Nodes 1 and 2 have each logged a view alone, and both decide to restart  *)
-(* the group without the watermarks.                                        *)
+(* A script in which nodes 1 and 2 each log a view alone. The watermarks    *)
+(* are then lost, and both nodes decide to restart the group.               *)
 BothAlone ==
     Fails(3) \o Settle \o Fails(2) \o Logs(1) \o Blackout \o Reloads({2}) \o Blackout \o Wipe
         \o Among("restart", {1, 3}) \o Among("restart", {2, 3})
 
-(* Node 1 logs three views of a start, and covers none. Node 3 has chosen   *)
-(* the same number.                                                         *)
+(* A script in which nodes 1 and 3 choose the same number for a restart of  *)
+(* the group. Node 1 logs three views under that number, but never raises   *)
+(* the watermark to them.                                                   *)
 SameNumber ==
     Blackout \o At("restart", 3) \o At("restart", 1) \o At("create", 1) \o Only({1}) \o At("join", 2) \o Only({1})
         \o Fails(2) \o Only({1}) \o At("crash", 1)
@@ -165,8 +169,10 @@ Showing ==
 
 GuardScripts == Ended(OutOfTurn \cup Covering \cup Restarting \cup Showing)
 
-(* The mutants for these differ harmlessly in most runs. Among all scripts, *)
-(* their search would miss the one that matters.                            *)
+(* A few scripts that need a model of their own. The mutants that they      *)
+(* detect differ harmlessly from the specification in most runs. In a model *)
+(* with all scripts, the search for such a mutant would miss the run that   *)
+(* matters.                                                                 *)
 FewScripts ==
     Ended({Blackout \o At("lose", 1) \o At("lose", 2) \o At("lose", 3) \o Wipe \o Reloads({1, 2, 3}) \o Commit \o Blackout \o Reloads({2, 3}),
            Outvoted \o At("deliver", 3) \o At("read", 3) \o Try("pass", 3), Outvoted \o Commit \o Joins(1), Excluded, OnlyLearnerLeft,
@@ -174,38 +180,44 @@ FewScripts ==
                \o Blackout \o Reloads({1})})
 
 (****************************************************************************)
-(* What an era begins with, and what the holders and a watch keep           *)
+(* What a new era begins with, which nodes count as having a log, and what  *)
+(* a watch remembers                                                        *)
 (****************************************************************************)
 
-(* After a restore, a recovery is forced beside a longer log from before    *)
-(* it; or the restored log is lost, and only such a log is left.            *)
+(* Two scripts that force a recovery after a restore from a backup. In the  *)
+(* first, a longer log from before the restore is present too. In the       *)
+(* second, the restored log is lost, and only a log from before the restore *)
+(* is left.                                                                 *)
 BesideOldLog == At("copy", 1) \o Commit \o Blackout \o At("restore", 2) \o Among("force", {1, 2}) \o Settle
 OnlyOldLog   == Commit \o At("copy", 1) \o Blackout \o At("restore", 1) \o At("lose", 1) \o Among("force", {1, 2}) \o Settle
 
-(* The watermarks are lost after an era. The logs that it has given up are  *)
-(* still there, or have been replaced.                                      *)
+(* Scripts in which a forced recovery at node 3 begins a new era, and the   *)
+(* watermarks are lost later. The logs that this era has given up are       *)
+(* either still there (GivenUpVouch), or have been replaced (NewLogsVouch). *)
 NewEraAtThird == Behind \o At("force", 3) \o Settle \o Commit
 GivenUpVouch  == NewEraAtThird \o Blackout \o Wipe \o Reloads({1, 2}) \o Joins(2)
 NewLogsVouch  == NewEraAtThird \o Replaces(1) \o Replaces(2) \o Blackout \o Wipe \o Reloads({1, 2, 3}) \o Joins(2)
 
-(* Only nodes 2 and 3 log a view of a new era, and their old logs have      *)
-(* recorded both as holders. Node 1 goes on alone, and is lost. Node 2 may  *)
-(* have covered a view with it first.                                       *)
+(* A script in which only nodes 2 and 3 log a view of a new era, while      *)
+(* their old logs record both of them as having a log. Node 1 then          *)
+(* continues alone, and loses its log. The steps `first` may let node 2     *)
+(* raise the watermark to a view with node 1 before that.                   *)
 OldRecords(first) ==
     Blackout \o At("force", 1) \o Settle \o At("join", 2) \o Logs(1) \o At("serve", 2) \o At("write", 2) \o first
         \o At("join", 3) \o Logs(2) \o At("serve", 3) \o At("write", 3) \o OnlyAtFirst \o At("lose", 1) \o Wipe \o Reloads({1, 2, 3})
 
-(* The founder 3 never writes a log, and node 4 misses an update. Then node *)
-(* 1 is removed.                                                            *)
+(* A script in which the founder 3 never writes a log, and node 4 misses an *)
+(* update. Then node 1 is removed.                                          *)
 NeverLogged == New \o Reloads({1, 2, 3}) \o Joins(2) \o WithFour \o Fails(4) \o Commit \o At("remove", 1)
 
-(* An update is confirmed while the founder 3 has no log, is behind, or has *)
-(* a member. Any node may be removed after that.                            *)
+(* Scripts that confirm an update while the founder 3 has no log, has an    *)
+(* outdated log, or has a member. The search may then remove any node.      *)
 BeforeRemoval == {Reloads({1, 2, 3}) \o Joins(2) \o third \o Commit : third \in {<<>>, Joins(3) \o Fails(3), Joins(3)}}
 
 SometimesMustKeepInv == ~ (list.version > 0 /\ MustKeep(list) /\ holders \ (list.listed \cup lost) # {})
 
-(* Node 3 reads the first of two updates, and an era begins with both.      *)
+(* A script in which node 3 reads the first of two updates, and a forced    *)
+(* quorum then begins an era with both updates.                             *)
 ReadSpansEra == Put \o At("deliver", 3) \o At("read", 3) \o Put \o At("crash", 1) \o At("crash", 2) \o At("quorum", 3) \o Settle
 
 WatchesTwice == Commit \o Commit \o At("read", 1) \o At("watch", 1) \o At("watch", 1)
@@ -214,7 +226,8 @@ KeepingScripts ==
     Ended({BesideOldLog, OnlyOldLog, GivenUpVouch, NewLogsVouch, OldRecords(<<>>), OldRecords(Settle),
            NeverLogged, ReadSpansEra, WatchesTwice})
 
-(* The logs of an era have restarted the group without the watermarks.      *)
+(* A case that the model must reach: after a new era has begun, the group   *)
+(* has restarted from its logs without the watermarks.                      *)
 SometimesVouchedInEraInv ==
     \A n \in group : ~ IsForced /\ forcedFrom \in 1..(replica[n].starts - 1) => replica[n].restarts[Len(replica[n].restarts)].sufficed
 =============================================================================

@@ -1,12 +1,13 @@
 ---------------------------- MODULE MCReadsRandom ----------------------------
 (****************************************************************************)
-(* Reads in random runs. TLC takes any step that is possible, so it would   *)
-(* spend all faults before anything is confirmed. Dice therefore draw the   *)
-(* one fault that may come next, and mostly none.                           *)
+(* Random runs of Reads. TLC picks among all possible steps, so it would    *)
+(* use up all faults before any update is confirmed. A pseudo-random number *)
+(* therefore selects the one kind of fault that may come next, and mostly   *)
+(* that fault is not possible.                                              *)
 (****************************************************************************)
 EXTENDS MCReads
 
-VARIABLE dice      \* a pseudo-random number. TLC could not show a run that depends on RandomElement.
+VARIABLE dice      \* a pseudo-random number; with RandomElement, TLC could not reproduce a run to show it
 
 Deck ==
     <<"crash", "blackout", "lose", "damage", "copy", "put back", "shorten", "forget", "force", "quorum", "restore",

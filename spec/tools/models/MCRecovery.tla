@@ -4,33 +4,35 @@
 (* script, if there is one. Then the environment makes a bounded number of  *)
 (* choices.                                                                 *)
 (*                                                                          *)
-(* A member takes the steps named in Lazy at any time. It takes the others  *)
-(* as soon as they are due, in a fixed order. That loses little: to a       *)
-(* crash, a member that writes at once looks like one that has got its      *)
-(* update later.                                                            *)
+(* The steps that a member has to take are its duties. A member may delay   *)
+(* the duties that are named in Lazy for any time. It takes the others as   *)
+(* soon as they are due, in a fixed order. That loses few behaviours: as    *)
+(* far as a crash is concerned, a member that writes at once looks like one *)
+(* that has got its update later.                                           *)
 (****************************************************************************)
 EXTENDS Recovery, TLC
 
 CONSTANTS
-    Running,       \* whether a run begins with a member at each founder, in a covered view
-    Lazy,          \* of the names in Duties
-    Hurried,       \* whether no step is lazy after the last crash
+    Running,       \* whether a run begins with a member at each founder, and the watermark at their view
+    Lazy,          \* the steps that a member may delay: some of the names in Duties
+    Hurried,       \* whether members stop delaying steps once no crash is left
     MaxUpdates,
-    MaxCrashes,    \* of single members, or exclusions of running ones
-    MaxBlackouts,  \* crashes of all members at once
-    Faults,        \* of the names in Chooses, from "lose" on
+    MaxCrashes,    \* how many single members may crash, or be excluded while they run
+    MaxBlackouts,  \* how often all members may crash at once (a blackout)
+    Faults,        \* the faults that may occur: some of the names in Chooses, from "lose" on
     MaxFaults
 
 VARIABLES
     script,        \* the steps that come next, each a name and a set of nodes
     left,          \* how many choices of each kind are left
-    dying          \* the members that a blackout has yet to end
+    dying          \* the members that have yet to crash in the current crash of all members
 
 bounds == <<script, left, dying>>
 
 Scripts == {<<>>}
 
-\* Other models narrow these: the steps that Lifecycle lets a node take, and the fault that dice have drawn.
+\* Two conditions that other models override. MayTake limits the steps to those that Lifecycle lets a node take.
+\* IsDrawn limits the faults to the one that a random run has drawn.
 MayTake(name, n) == TRUE
 IsDrawn(name)    == TRUE
 
@@ -86,17 +88,17 @@ Does(duty, n) ==
       [] duty = "list"    -> LearnList(n)
       [] duty = "deliver" -> Deliver(n)
 
-(* Whether member n is still lazy when no crash is left.                    *)
+(* Whether member n may still delay its steps when no crash is left.        *)
 Lingers(n) == ~ Hurried
 
-(* Only the first raise to a view changes the watermark. The others follow  *)
-(* at once.                                                                 *)
+(* Member n may delay this step. Only the first raise to a view changes the *)
+(* watermark, so the raises of the other members are not delayed.           *)
 IsLazy(duty, n) ==
     /\ duty \in Lazy /\ (duty = "raise" => known.view # PositionOf(replica[n]))
     /\ script # <<>> \/ left.crash + left.blackout > 0 \/ Lingers(n)
 
-(* The first step that is due, of those for which Counts is true: as a set  *)
-(* of at most one.                                                          *)
+(* The first step of a member that is due and satisfies Counts, as a set    *)
+(* with at most one element.                                                *)
 FirstDue(Counts(_, _)) ==
     LET Ready(i, n) == IsDue(Duties[i], n) /\ Counts(Duties[i], n) /\ MayTake(Duties[i], n)
         RECURSIVE From(_, _)
@@ -115,7 +117,8 @@ UrgentStep(step) ==
 (* The choices of the environment                                           *)
 (****************************************************************************)
 
-(* The choice with this name, for node n of the nodes Q.                    *)
+(* The environment's step with this name, for node n. Some steps also use   *)
+(* the set of nodes Q.                                                      *)
 Chooses(name, n, Q) ==
     CASE name = "restart"     -> RestartGroup(n, Q)
       [] name = "join"        -> \E m \in group : JoinGroup(n, m)
@@ -146,7 +149,8 @@ Spend(kind) == script = <<>> /\ left[kind] > 0 /\ left' = [left EXCEPT ![kind] =
 (* Nothing happens; the script has waited for the members to `name`.        *)
 NextIs(name) == script # <<>> /\ Head(script)[1] = name /\ script' = Tail(script) /\ UNCHANGED left
 
-(* "settle" lets the members Q take all steps that are due.                 *)
+(* Takes the next step of the script. The entry "settle" lets the members Q *)
+(* take all steps that are due, before the script continues.                *)
 Scripted ==
     /\ script # <<>>
     /\ \E name \in {Head(script)[1]}, Q \in {Head(script)[2]} :
@@ -158,11 +162,13 @@ Scripted ==
 
 LazyStep == Free /\ \E duty \in Lazy, n \in Node : Takes(duty, n, {})
 
-\* Only a member whose log goes farthest need try. That saves TLC most of its time.
+\* The nodes in Q that need to try a restart of the group. Only a member whose log goes farthest can succeed, and
+\* leaving out the others saves TLC most of its time.
 Candidates(Q) == IF known.era > 0 THEN Q ELSE Farthest([m \in Q |-> log[m]])
 
-(* Members try to enter, failed ones leave the view, and excluded ones end. *)
-(* Two restart at once only if Create is lazy.                              *)
+(* The steps that follow a failure: members try to restart or join the      *)
+(* group, failed members leave the view, and excluded members end. Two      *)
+(* members restart at the same time only if "create" is in Lazy.            *)
 Recovering ==
     /\ Free
     /\ \/ /\ group = {} /\ ("create" \in Lazy \/ \A n \in Node : phase[n] # "restarting")
@@ -175,8 +181,9 @@ Crashing ==
     \/ IsDrawn("crash") /\ Spend("crash") /\ \E n \in group : Takes("crash", n, {}) \/ Takes("shrink", n, {n})
     \/ IsDrawn("blackout") /\ Spend("blackout") /\ Takes("blackout", 1, {})
 
-(* A running member that loses its log has crashed, so it is bounded as     *)
-(* that.                                                                    *)
+(* A fault or an operator's action happens. Only a member that is down      *)
+(* loses its log here. A running member has to crash first, which counts    *)
+(* against the bound on crashes.                                            *)
 Faulting ==
     /\ Spend("fault")
     /\ \E name \in {each \in Faults : IsDrawn(each)} :
@@ -199,8 +206,9 @@ Next ==
 (* The beginning                                                            *)
 (****************************************************************************)
 
-(* The state after the founders have entered one by one, and covered their  *)
-(* view. MCRecoveryFirstStart reaches it.                                   *)
+(* The state after the founders have joined one by one, and have raised the *)
+(* watermark to their view. The model MCRecoveryFirstStart shows that this  *)
+(* state is reachable.                                                      *)
 RunningInit ==
     \E count \in {Cardinality(Founders)} :
     \E mark \in {[Restarted(NoMark, 1, 1, FALSE) EXCEPT !.view = count, !.nodes = [i \in 1..count |-> i], !.holders = Founders]} :
@@ -223,7 +231,9 @@ Init ==
 
 Spec == Init /\ [][Next]_<<vars, bounds>>
 
-(* States that differ only in what no later step reads are taken for one.   *)
+(* The answers that may still confirm an update. TLC distinguishes states   *)
+(* only by Essence, which leaves out the other answers and all else that no *)
+(* later step reads.                                                        *)
 OpenAnswers ==
     {a \in answers : /\ ~ IsPrefix(a.version, Latest)
                      /\ \E n \in a.nodes : replica[n].starts = a.view[1] /\ replica[n].view <= a.view[2]}
@@ -233,7 +243,8 @@ Essence ==
       [n \in Node |-> IF phase[n] = "serving" THEN <<>> ELSE <<surveyed[n], fate[n]>>]>>
 
 (****************************************************************************)
-(* Cases                                                                    *)
+(* Cases that the models must reach. Each formula says that its case never  *)
+(* occurs, and TLC must refute it.                                          *)
 (****************************************************************************)
 
 HasRestarted == known.view[1] > 1 /\ Latest # <<>>
@@ -245,14 +256,16 @@ SometimesDiscardsInv == \A n \in Node : fate[n] # "unacknowledged"
 SometimesRefusedInv  == NoRefusalInv
 SometimesDoubtedInv  == ~ (HasRestarted /\ known.doubted # NoPosition)
 
-(* Two logs of one view have different updates at the same place.           *)
+(* A case that the model must reach: two logs of the same view have         *)
+(* different updates at the same position.                                  *)
 SometimesEndsDifferInv ==
     \A n, m \in Node : PositionOf(log[n]) = PositionOf(log[m]) => IsPrefix(stored[n], stored[m]) \/ IsPrefix(stored[m], stored[n])
 
-(* An era has confirmed updates, and lacks one that was confirmed before    *)
-(* it.                                                                      *)
+(* A case that the model must reach: a new era has confirmed updates, and   *)
+(* lacks an update that was confirmed before that era.                      *)
 SometimesGivesUpInv == Latest = <<>> \/ \A i \in DOMAIN history : Elements(history[i]) \subseteq Elements(Latest)
 
-(* The data relies on a node that is no founder, in place of one that is.   *)
+(* A case that the model must reach: the data relies on a node that has     *)
+(* replaced a founder.                                                      *)
 SometimesReplacedInv == ~ (Latest # <<>> /\ holders \ Founders # {} /\ Founders \ holders # {})
 =============================================================================

@@ -9,7 +9,8 @@
 (****************************************************************************)
 EXTENDS MCRecovery
 
-(* The group has covered a view of its present start without this log.      *)
+(* The group no longer needs the log of the joiner n. Since the group last  *)
+(* started, the watermark has been raised to a view beyond that log.        *)
 IsSuperseded(n) == Before(PositionOf(log[n]), known.view) /\ known.view[1] >= replica[n].starts
 
 (* Member n has joined and compared its log, and deletes it.                *)

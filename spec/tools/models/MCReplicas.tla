@@ -16,7 +16,7 @@ Next ==
 
 Spec == ReplicasInit(Founders) /\ [][Next]_vars
 
-(* The clocks also jump, up to the number of updates.                       *)
+(* A member's logical clock jumps ahead, at most to the number of updates.  *)
 Jump        == \E p \in Member, to \in Update : Advance(p, to)
 JumpingSpec == ReplicasInit(Founders) /\ [][Next \/ Jump]_vars
 

@@ -17,8 +17,8 @@ Next ==
 
 Spec == ReplicasRecallInit(Founders) /\ [][Next]_<<vars, recallVars>>
 
-(* Joiner Stays. With one update, a joiner does not leave while the founder *)
-(* from which it has its state is a member.                                 *)
+(* Joiner Stays. In a model with one update, a joiner does not leave while  *)
+(* the founder that gave it its state is still a member.                    *)
 JoinerStaysInv == \A j \in Member : donor[j] \in Founders \cap In => status[j] # "left"
 
 SometimesRecalledInv == \A r \in recalls : r.joiner \in In => ~ MayDiffer(r)

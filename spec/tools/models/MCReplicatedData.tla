@@ -2,7 +2,8 @@
 (****************************************************************************)
 (* Bounds for model checking ReplicatedData. Processes 1 and 2 are members, *)
 (* and the client 3 may join them. Member 1 may be excluded. Member 2       *)
-(* writes. Then one read follows another, of which the first raises.        *)
+(* writes. Then come two reads, one after the other, and the first read     *)
+(* raises an exception.                                                     *)
 (****************************************************************************)
 EXTENDS ReplicatedData
 
@@ -15,8 +16,8 @@ Next == Calling \/ Join(3) \/ Exclude(1) \/ Work
 
 Spec == ReplicatedDataInit({1, 2}) /\ [][Next]_vars
 
-(* Or the members stay. After the write of member 2, either of them writes, *)
-(* and then member 2 reads.                                                 *)
+(* The calls of a second model, in which no member joins or leaves. Member  *)
+(* 2 writes, then either member writes, and then member 2 reads.            *)
 Writing ==
     \/ Len(calls) = 0 /\ \E kind \in Writes : Call(2, kind, FALSE)
     \/ Len(calls) = 1 /\ \E p \in {1, 2}, kind \in Writes : Call(p, kind, FALSE)
@@ -24,9 +25,9 @@ Writing ==
 
 TwoWritesSpec == ReplicatedDataInit({1, 2}) /\ [][Writing \/ Work]_vars
 
-(* Or any process joins and is excluded. Process 1 begins alone and         *)
-(* updates. Then process 2 reads twice, each time after the last call has   *)
-(* returned.                                                                *)
+(* The calls of a third model, in which any process may join and be         *)
+(* excluded. Process 1 begins alone and updates. Then process 2 reads       *)
+(* twice, each time after the previous call has returned.                   *)
 InTurn ==
     /\ Returned = DOMAIN calls
     /\ \/ Len(calls) = 0 /\ Call(1, "update", FALSE)

@@ -1,12 +1,13 @@
 -------------------------- MODULE MCReplicatedLocks --------------------------
 (****************************************************************************)
-(* Bounds for model checking ReplicatedLocks. All orders of the packets of  *)
-(* so many ABCASTs would be too many. So a script says who sends when, and  *)
-(* which links are slow. Other packets arrive in a fixed order, and a       *)
-(* member reacts to one before the next arrives, as in the code.            *)
+(* Bounds for model checking ReplicatedLocks. With this many ABCASTs, TLC   *)
+(* cannot try all orders of the packets. So a script says who sends when,   *)
+(* and which links are slow. The other packets arrive in a fixed order, and *)
+(* a member reacts to one packet before the next arrives, as in the code.   *)
 (*                                                                          *)
-(* Whenever nothing else moves, some members may be excluded, a transaction *)
-(* may commit, or the script may continue. The excluded keep running.       *)
+(* Whenever no other step is possible, some members may be excluded, a      *)
+(* transaction may commit, or the script may continue. Excluded members     *)
+(* keep running.                                                            *)
 (****************************************************************************)
 EXTENDS ReplicatedLocks
 
@@ -23,14 +24,14 @@ all == <<vars, ordering, numbering, locking, line, slow, turn>>
 
 Quintet == <<S, A, B, C, D>>
 
-(* Member p calls `call`, if that is not "", and from then on these links   *)
-(* are slow.                                                                *)
+(* A line of the script. Member p makes the call `call`, unless that is "". *)
+(* From then on, no packet arrives on the given links.                      *)
 Line(p, call, links) == [by |-> p, call |-> call, slow |-> links]
 
 PastA == {S} \X {B, C, D}
 
-(* The numbers of two updates reach only A, which then asks just ahead of   *)
-(* B.                                                                       *)
+(* In this script, S sends two updates, and their positions in the total    *)
+(* order reach only A. Then A asks for the lock, just ahead of B.           *)
 Script ==
     <<Line(S, "update", {<<A, S>>}),
       Line(S, "update", {<<A, S>>}),
@@ -42,7 +43,7 @@ Script ==
 
 Init == ReplicatedLocksInit /\ line = 1 /\ slow = {} /\ turn = S
 
-(* What p does without a further packet.                                    *)
+(* The steps that member p can take without receiving another packet.       *)
 Local(p) ==
     \/ Read(p)
     \/ /\ \/ \E m \in received[p] :
@@ -93,7 +94,8 @@ Next ==
 Spec == Init /\ [][Next]_all
 
 (****************************************************************************)
-(* Reachability. Each formula says that a case never occurs.                *)
+(* Cases that the model must reach. Each formula says that its case never   *)
+(* occurs, and TLC must refute it.                                          *)
 (****************************************************************************)
 Excluded == Process \ Members(LastView)
 

@@ -18,7 +18,8 @@ Next ==
 
 Spec == RolloutInit(1) /\ [][Next]_vars
 
-(* The views are bounded, so in the end one of them lasts long enough.      *)
+(* The fair runs. The number of views is bounded, so some view eventually   *)
+(* lasts long enough for the tool to be enabled.                            *)
 LiveSpec == Spec /\ WF_vars(Propose) /\ WF_vars(Enable(number))
 
 SometimesAllUseItInv == ~ (In = Member /\ \A p \in In : copy[p] > 0)

@@ -1,7 +1,8 @@
 ---------------------------- MODULE MCSemaphores -----------------------------
 (****************************************************************************)
-(* Three owners and three semaphores. The first owner may fail, and may     *)
-(* keep the first semaphore then.                                           *)
+(* Bounds for model checking Semaphores: three owners and three semaphores. *)
+(* The first owner may fail, and may have taken the first semaphore in such *)
+(* a way that its failure does not free it.                                 *)
 (****************************************************************************)
 EXTENDS Semaphores, TLC
 
@@ -15,7 +16,8 @@ Next ==
 
 Spec == SemaphoresInit /\ [][Next]_vars
 
-(* The first owner may await each of the others. Nobody fails.              *)
+(* The steps of a model in which the first owner's task may await each of   *)
+(* the other owners, and no owner fails.                                    *)
 NextAwaiting ==
     \/ \E o \in Owner, s \in Name : P(o, s, TRUE) \/ V(o, s)
     \/ \E o \in Owner \ {1} : (\A s \in Name : 1 \notin Waiters(lines, s)) /\ Await(o, {1})

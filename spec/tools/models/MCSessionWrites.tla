@@ -9,25 +9,29 @@ Next == (Len(outcomes) < WritesMax /\ Call(Len(outcomes) + 1)) \/ Serves \/ Fail
 
 Spec == SessionWritesInit /\ [][Next]_vars
 
-(* Each step of the holder and the members is taken if it is possible again *)
-(* and again, so at times there is no failure for long enough.              *)
+(* The fair runs. Each step of the holder and the members is eventually     *)
+(* taken if it is possible again and again. That amounts to assuming that   *)
+(* failures sometimes pause for long enough.                                *)
 FairSpec ==
     /\ Spec /\ SF_vars(Write) /\ SF_vars(Forget) /\ SF_vars(\E a \in answers : Return(a) \/ Lose(a))
     /\ \A n \in 1..WritesMax : SF_vars(Send(n)) /\ SF_vars(\E m \in attempts : m.number = n /\ Deliver(m))
 
-(* Nothing fails, nothing is cancelled, and the holder sends its first      *)
-(* waiting write when nothing is in flight.                                 *)
+(* The steps of runs in which nothing fails and nothing is cancelled. The   *)
+(* holder sends its oldest waiting write whenever no message is in flight.  *)
 CalmNext ==
     \/ Len(outcomes) < WritesMax /\ Call(Len(outcomes) + 1)
     \/ attempts = {} /\ answers = {} /\ Waiting # {} /\ Send(Floor)
     \/ Write \/ (\E m \in attempts : Deliver(m)) \/ \E a \in answers : Return(a)
 CalmSpec == SessionWritesInit /\ [][CalmNext]_vars /\ WF_vars(CalmNext)
 
-(* Then all writes are made, and each returns a result.                     *)
+(* All writes are eventually made, and each returns a result. This holds in *)
+(* the runs without failures (CalmSpec).                                    *)
 AllReturnProp == <>(Len(outcomes) = WritesMax /\ \A n \in DOMAIN outcomes : outcomes[n] > 0)
 
-(* Nothing fails, and all writes are made at once. The last is sent only    *)
-(* with the first floor, so that it can come after a later one.             *)
+(* The steps of runs in which nothing fails, and all writes are called at   *)
+(* once. The last write is sent only while the first is still waiting. So   *)
+(* it can arrive after an attempt that has already let the members forget   *)
+(* that first result.                                                       *)
 LateNext ==
     IF Len(outcomes) < WritesMax THEN Call(Len(outcomes) + 1)
     ELSE IF ~ IsDurable THEN Write

@@ -1,8 +1,9 @@
 ------------------------ MODULE MCSessionWritesStore -------------------------
-(* SessionWrites refines Store: each write is one call, however often it is *)
-(* sent, and it takes effect when it is logged. Store keeps more history,   *)
-(* which two further variables add. An era is left out: it ends the session *)
-(* (NewEraProp). There is one disk. A withdrawn write gets no reply.        *)
+(* This model checks that SessionWrites refines Store. Each write is one    *)
+(* call, however often it is sent, and takes effect when it is logged.      *)
+(* Store records more history than SessionWrites, so two further variables  *)
+(* add it. The model leaves out new eras, because an era ends the session   *)
+(* (see NewEraProp). There is one disk. A withdrawn write gets no reply.    *)
 EXTENDS MCSessionWrites
 
 VARIABLES oldest,    \* for each write, how many versions the history had at its call

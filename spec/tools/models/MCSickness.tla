@@ -1,9 +1,11 @@
 ----------------------------- MODULE MCSickness ------------------------------
 (****************************************************************************)
-(* Bounds for model checking Sickness: the environment throttles disks,     *)
-(* crashes processes and excludes nodes only up to a number of departures.  *)
-(* Records are forgiven only after those, when all disks are fast again.    *)
-(* Writes are few, and a slow disk idle, only until the first departure.    *)
+(* Bounds for model checking Sickness. The environment slows down disks,    *)
+(* crashes processes and excludes nodes only until a given number of        *)
+(* departures. Old records of departures are dropped only after that, when  *)
+(* all disks are fast again. Only before the first departure may a slow     *)
+(* disk have so few writes that its member does not notice a lag, or        *)
+(* forgets one.                                                             *)
 (****************************************************************************)
 EXTENDS Sickness, TLC
 

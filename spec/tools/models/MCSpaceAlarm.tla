@@ -17,7 +17,8 @@ Next == Changes \/ Upkeep \/ Grow \/ Delete
 
 Spec == SpaceAlarmInit(1) /\ [][Next]_vars
 
-(* All join. Then something else also fills the first disk, and frees it.   *)
+(* The steps of a model in which all members join, and other files may then *)
+(* fill more than half of the first disk, and free it again.                *)
 Crowding    == MakeWay(1) \/ \E units \in {0, Size[1] \div 2 + 1} : Occupy(1, units)
 CrowdedNext == IF number < 3 THEN Join(number + 1) ELSE Upkeep \/ Grow \/ Delete \/ Crowding
 CrowdedSpec == SpaceAlarmInit(1) /\ [][CrowdedNext]_vars

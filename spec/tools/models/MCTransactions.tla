@@ -1,7 +1,8 @@
 --------------------------- MODULE MCTransactions ----------------------------
 (****************************************************************************)
-(* Two outermost transactions; the first has two children. One key is read  *)
-(* and written, the other is only written.                                  *)
+(* Bounds for model checking Transactions. There are two outermost          *)
+(* transactions, and the first has two children. One key is read and        *)
+(* written, and the other key is only written.                              *)
 (****************************************************************************)
 EXTENDS Transactions, TLC
 
@@ -13,13 +14,15 @@ Modes  == OneKey \cup {<<<<"y">>, TRUE>>}
 Age(t) == 0
 Asked(t, m) == Lock(t, m[1], m[2], m[1] = <<>>, Age(t))
 
-(* Instead three transactions without children, which also scan all keys.   *)
-(* Two of them are retried.                                                 *)
+(* The bounds of a second model: three transactions without children, which *)
+(* may also scan all keys. Two of them are retries after a deadlock, and so *)
+(* have an age.                                                             *)
 Flat      == {<<1>>, <<2>>, <<3>>}
 WithScans == {<<<<"x">>, TRUE>>, <<<<"y">>, TRUE>>, <<<<>>, FALSE>>}
 Retried(t) == t[1] - 1
 
-(* Instead one family with three levels, which writes one key.              *)
+(* The bounds of a third model: one outermost transaction with two levels   *)
+(* of subtransactions, which write one key.                                 *)
 Deep     == {<<1, 1>>, <<1, 1, 1>>, <<1, 2>>}
 OneWrite == {<<<<"x">>, TRUE>>}
 
