@@ -18,8 +18,14 @@ def add_profile_options(parser: argparse.ArgumentParser) -> None:
 def add_check_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that say how a trace is checked."""
     add_profile_options(parser)
-    parser.add_argument("--complete", action="store_true", help="the logs are whole, with every crash and leave")
-    parser.add_argument("--ends-early", action="store_true", help="the logs may lack their last events, as copies do")
+    parser.add_argument(
+        "--complete", action="store_true", help="the logs are complete, and record every crash and leave"
+    )
+    parser.add_argument(
+        "--ends-early",
+        action="store_true",
+        help="the logs may lack their last events, as when they were copied during the run",
+    )
 
 
 def check_options(arguments: argparse.Namespace, only: Iterable[str] | None, also: Iterable[str] = ()) -> CheckOptions:

@@ -79,7 +79,7 @@ class Hosts:
             InputError: The limit is not positive.
         """
         if bytes_per_second is not None and bytes_per_second <= 0:
-            raise InputError(f"a bandwidth of {bytes_per_second} is not positive: use cut() to let nothing pass")
+            raise InputError(f"a bandwidth of {bytes_per_second} is not positive: to block all traffic, use cut()")
         self._require(numbers)
         limit = "no longer limited" if bytes_per_second is None else f"limited to {bytes_per_second:,.0f} bytes/s"
         self._timeline.fault(numbers, "is", limit)

@@ -89,14 +89,14 @@ class MachineSearch:
         self._report.end_search()
         require_no_doubts(evidence.doubts())
         if self.calls and not self.calls_returned and not evidence.has_success:
-            remedy = "give call more seconds=, or let at_end start the nodes and make a call"
+            remedy = "pass a larger seconds= to call(), or let at_end start the nodes and make a call"
             raise Undecided(f"no call has returned in any run, so no result was checked: {remedy}")
         if self.calls[True] and not self.calls_returned[True]:
-            remedy = "let it start the node that it calls"
+            remedy = "let at_end start the node that it calls"
             raise Undecided(f"no call of at_end has returned in any run, so its checks have never run: {remedy}")
         if names := sorted({rule.function.__name__ for rule in self._never_run.values()}):
             remedy = "make more runs, correct a precondition that never holds, or fill the bundle that it needs"
-            raise Undecided(f"no run has called {', '.join(names)}, so what that checks is unknown: {remedy}")
+            raise Undecided(f"no run has called {', '.join(names)}, so the checks there have never run: {remedy}")
         if not self.has_checked:
             remedy = "add a rule that uses call, an invariant or at_end; or compare states with vsync.testing.search"
             raise Undecided(f"the machine checked nothing: it has only faults, and main has never returned: {remedy}")

@@ -117,7 +117,7 @@ class DrawnRun:
         self._rules = [each for each in internals.rules_of(type(machine))[1] if each is not self._for_actions]
         if not self._actions and not self._rules:
             name = type(machine).__name__
-            raise InputError(f"{name} would take no step: add a method with the name of an action, or a rule")
+            raise InputError(f"{name} would take no step: add a rule, or a method that is named after an action")
         self._kinds = len(self._actions) + len(self._rules)
         self._chooser = Chooser(
             search.explorer, seed, len(self._actions), len(self._rules), overlapping=machine.overlapping

@@ -47,7 +47,7 @@ class Method:
                     value = converted(value, parameter.annotation)
                 except (msgspec.ValidationError, TypeError) as error:
                     problem = f"{self._action} gets {name}={value!r}, which does not fit its annotation ({error})"
-                    raise InputError(f"{problem}: correct or remove that") from None
+                    raise InputError(f"{problem}: correct or remove the annotation") from None
             keywords[name if parameter is None else parameter.name] = value
         return keywords
 

@@ -160,7 +160,9 @@ def _function(mapping: Mapping[Any, Any], depth: int) -> Packed:
     items = dict.items(mapping) if isinstance(mapping, Record) else mapping.items()
     pairs = {packed(key, depth): packed(item, depth) for key, item in items}
     if len(pairs) < len(mapping):
-        raise InputError(f"{mapping!r} has one key twice in TLA+, such as an enum and its name: keep one of them")
+        raise InputError(
+            f"{mapping!r} has two keys that are equal in TLA+, such as an enum and its name: keep one of them"
+        )
     return packed_values.function(pairs)
 
 
@@ -169,7 +171,9 @@ def _record(names: Iterable[str], value: Any, depth: int) -> Packed:
 
 
 def _refuse(value: Any, depth: int) -> typing.NoReturn:
-    raise InputError(f"TLA+ has nothing like {value!r}: give a string, an integer, a set, a list or a dict for it")
+    raise InputError(
+        f"{value!r} has no equivalent in TLA+: convert it to a string, an integer, a set, a list or a dict"
+    )
 
 
 def _field_names(kind: Any) -> tuple[str, ...] | None:

@@ -170,7 +170,7 @@ def test_a_starter_is_written_whole_or_not_at_all(vsync):
         (("go", "--level", "log", "--output", "harness.go"), "cannot write the file (File exists)"),
         (("rust",), "add --level log"),
         (("javascript", "--level", "log"), "choose from python, go, rust"),
-        (("go", "--level", "fifo"), "any level but log"),
+        (("go", "--level", "fifo"), "leave out --level unless it is log"),
     ):
         assert vsync("conform", "--init", *words) == 2
         assert message in unwrapped(vsync.err)

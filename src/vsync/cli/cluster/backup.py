@@ -22,16 +22,17 @@ from vsync.tools.durability.backups import Contents, backup_through
 from vsync.tools.logs.streams import STDOUT
 
 DESCRIPTION = (
-    "Write a backup of all logged services of a running cluster, and of its watermarks. It has every update that was "
-    "acknowledged before the command began. ADDRESS can be any ready node. FILE appears whole or not at all. It "
-    "replaces an earlier backup, unless that has a service that has never run in this cluster.\n\n"
+    "Write a backup of all logged services of a running cluster, and of its watermarks. The backup has every update "
+    "that was acknowledged before the command began. ADDRESS can be any ready node. FILE is written completely or not "
+    "at all. An earlier backup in FILE is replaced, unless it contains a service that has never run in this "
+    "cluster.\n\n"
     "Every logged service that has ever run must be running, so pass --without for each that you have retired. If a "
     "service has access control, pass --credentials, and let its check_senders accept the process that makes the "
     "backup.\n\n"
-    "One member of each service writes a temporary checkpoint beside its log. If the service has data of your own "
-    "class, its updates wait for that, unless your checkpoint() returns a Snapshot.\n\n"
-    "A pipe carries one backup, which is first completed in TMPDIR and needs room there. That also goes for a pipe "
-    "into 'vsync restore'. Use 'set -o pipefail', or the shell hides a failed backup."
+    "One member of each service writes a temporary checkpoint beside its log. If the service's data is an object of "
+    "your own class, updates wait until the checkpoint is written, unless your checkpoint() returns a Snapshot.\n\n"
+    "A pipe can carry only one backup. The backup is first written completely to TMPDIR, which needs room for it. The "
+    "same applies when 'vsync restore' reads from a pipe. Use 'set -o pipefail', or the shell hides a failed backup."
 )
 EXIT_CODES = {0: "the backup is complete", 2: "no backup was made; a regular FILE is as it was"}
 

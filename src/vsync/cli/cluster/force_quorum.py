@@ -21,14 +21,14 @@ from vsync.node.operations.force_quorum import find_quorum_loss
 
 DESCRIPTION = (
     "Make the remaining nodes continue after the majority of the cluster is permanently lost. ADDRESS can be any of "
-    "the remaining nodes. They still agree with each other on all views and messages. They no longer agree with the "
-    "evicted nodes: what only those had is lost, and the numbers of views that only those knew are used again. If any "
-    "other node still runs, even one that was just joining, this can cause split brain. The command lists the nodes "
-    "to evict, and asks for confirmation."
+    "the remaining nodes. The remaining nodes still agree with each other on all views and messages, but no longer "
+    "with the evicted nodes. Anything that only the evicted nodes had is lost, and view numbers that only they knew "
+    "are used again. If any other node still runs, even one that was just joining, this can cause split brain. The "
+    "command lists the nodes to evict, and asks for confirmation."
 )
 EXIT_CODES = {
     0: "the remaining nodes have a quorum again",
-    1: "they are still waiting",
+    1: "the remaining nodes are still waiting for a quorum",
     2: "you did not confirm, forcing is needless or unsafe, or a remaining node does not answer",
 }
 WARNING: Final = """\

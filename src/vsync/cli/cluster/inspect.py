@@ -42,13 +42,13 @@ DESCRIPTION = (
     "Show what a service holds: its tools, the keys of a map, store or board, the jobs of a queue, or who holds and "
     "awaits its locks. Without SERVICE, list the services. ADDRESS can be any node. The command needs none of the "
     "application's code, changes nothing, and is refused where a client would be.\n\n"
-    "A long list is read page by page while updates go on, so it is no snapshot. A board has no pages, so for a large "
-    "one, choose a --prefix whose keys fit into one message. A watch begins now, unless you pass --after. The locks "
-    "are the semaphores, the elections that use them, and the locks of transactions. Those who wait are listed in the "
-    "order in which they came.\n\n"
-    "The access control of a service applies. Its filter sees the entry by which a client reads a tool, such as 'read "
-    "map stock' or 'read queue mail'. For locks and stores, it sees 'use locks'. Any client may list the names of the "
-    "tools."
+    "A long list is read page by page while updates go on, so it is not a consistent snapshot. A board is read in one "
+    "piece, so for a large board, choose a --prefix whose keys fit into one message. A watch begins now, unless you "
+    "pass --after. The kind 'locks' covers semaphores, the elections that use them, and the locks of transactions. "
+    "Waiting processes are listed in the order of their requests.\n\n"
+    "The access control of a service applies. The service's filter sees the same entry name as when a client reads the "
+    "tool, such as 'read map stock' or 'read queue mail'. For locks and stores, the entry name is 'use locks'. Any "
+    "client may list the names of the tools."
 )
 EXIT_CODES = {
     0: "all that was asked for is shown",
@@ -209,7 +209,7 @@ def _check(arguments: argparse.Namespace) -> None:
     if kind is not None and kind not in _OPTIONS_OF_KIND:
         raise InputError(f"unknown kind {kind!r}: choose one of {', '.join(_OPTIONS_OF_KIND)}")
     if kind == "locks" and arguments.name is not None:
-        raise InputError("locks takes no NAME: select locks with --prefix")
+        raise InputError("the kind 'locks' takes no NAME: select locks with --prefix")
     if kind not in (None, "locks") and arguments.name is None:
         raise InputError(f"the NAME of the {kind} is missing: leave out '{kind}' to list the tools of the service")
     for option in ("prefix", "state", "limit", "watch"):

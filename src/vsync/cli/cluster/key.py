@@ -15,9 +15,10 @@ from vsync.node.net.keys import write_key
 DESCRIPTION = (
     "Generate the shared TLS key of a cluster, in a new file that only you can read. Keep it secret: anyone who has it "
     "can act as a node.\n\n"
-    "Nodes and commands refuse a key file that every user can read, but its group may read it. On loopback, they "
-    "default to a key of their user, which they make themselves. On Linux it is ~/.local/state/vsync/user.key, or "
-    "below XDG_STATE_HOME. On macOS it is in ~/Library/Application Support/vsync."
+    "Nodes and commands refuse a key file that every user can read. The file's group may read it.\n\n"
+    "On loopback addresses, nodes and commands use a per-user key by default, which they create when it is first "
+    "needed. On Linux that key is ~/.local/state/vsync/user.key, or below XDG_STATE_HOME. On macOS it is in "
+    "~/Library/Application Support/vsync."
 )
 EXAMPLES = ("vsync key cluster.key",)
 EXIT_CODES = {0: "the key was written", 2: "the file already exists, or cannot be written"}

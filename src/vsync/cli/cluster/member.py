@@ -25,24 +25,29 @@ from vsync.node.operations.kept_directories import has_only_grown, reason_to_kee
 from vsync.node.values.settings import normalized, split
 
 DESCRIPTION = (
-    "Create a cluster, or list, add, remove or replace its nodes. ADDRESS can be any node. 'init' creates a cluster of "
-    "that node, those in its setting join or cluster and those with restored data, once: they must all be running, "
-    "with empty or restored data directories. 'add' takes the address of the new node, 'remove' the address or number "
-    "of a node, and 'replace' the old node and the new address. A change that would cost the majority is refused.\n\n"
-    "A new node is at first a learner, and votes only once it has a data directory and its states. If a fourth node "
-    "voted at once, the cluster would need three of four from then on, even if that node turned out to be "
-    "misconfigured.\n\n"
-    "A removed node comes back only by 'add', even with an empty data directory. Keep its data directory for as long "
-    "as 'remove', 'replace' or 'list' warns you to. In a script, run 'list' with --json until keep_directory is false. "
-    "The warning ends when a majority of each logged service's remaining nodes has a member with the latest log. A "
-    "node that replaces another counts among those at once, although it has no data yet, unless the service's nodes= "
-    "leaves it out. A retired service looks like one that is down, so the warning may name it too. Until the missing "
-    "members run, 'vsync status' warns of too few copies.\n\n"
-    "When the list is full, a new node takes the place of a non-voter without a log that has stopped cleanly, or has "
-    "been gone for an hour. If that node starts again, it adds itself like any new one. A non-voter that you have once "
-    "removed and added again always keeps its place. A node that starts at a listed address takes over that entry, "
-    "with its role. So before you give a non-voter's address to a new voter, 'remove' the non-voter, and 'add' the new "
-    "node."
+    "Create a cluster, or list, add, remove or replace its nodes. ADDRESS can be any node. 'add' takes the address of "
+    "the new node, 'remove' takes the address or number of a node, and 'replace' takes the old node and the new "
+    "address. A change is refused if it would leave the cluster without a majority.\n\n"
+    "Run 'init' once, to create the cluster. The cluster then consists of the node at ADDRESS, the nodes in its "
+    "setting 'join' or 'cluster', and the nodes with restored data. All these nodes must be running, with empty or "
+    "restored data directories.\n\n"
+    "A new node is at first a learner, and votes only once it has a data directory and its applications have received "
+    "their states. If a fourth node voted at once, the cluster would need three of four from then on, even if that "
+    "node turned out to be misconfigured.\n\n"
+    "A removed node cannot rejoin until you 'add' it, even if you empty its data directory. Do not delete that "
+    "directory straight away, since it may have updates that too few other nodes have. 'remove', 'replace' and 'list' "
+    "print a warning until it is safe to delete. In a script, poll 'list' with --json until keep_directory is "
+    "false.\n\n"
+    "The warning ends when, for every logged service, a majority of the service's remaining nodes run a member that "
+    "has the latest log. A replacement node counts towards the total immediately, before it has any data, unless the "
+    "service's nodes= argument excludes it. Until the missing members run, 'vsync status' warns of too few copies. "
+    "vsync cannot distinguish a service that you have retired from one that is down, so the warning may name a retired "
+    "service too.\n\n"
+    "When the cluster's list of nodes is full, a new node displaces an absent non-voter that has no log. A non-voter "
+    "counts as absent if it has stopped cleanly, or has been gone for an hour. If the displaced node starts again, it "
+    "adds itself like any new node. A non-voter that you have once removed and added again is never displaced. A node "
+    "that starts at a listed address takes over that entry, with its role. So before you give a non-voter's address to "
+    "a new voter, 'remove' the non-voter, and 'add' the new node."
 )
 EXIT_CODES = {
     0: "the cluster is created, the nodes are listed, or all running nodes have stored the change",
@@ -146,7 +151,9 @@ def _check(arguments: argparse.Namespace) -> None:
     if arguments.machine and action in ("list", "remove"):
         raise InputError("--machine applies only to add and replace, and to init")
     if arguments.machine and action == "init" and not arguments.directory:
-        raise InputError("running nodes name their own hosts: leave out --machine, and give each the setting machines")
+        raise InputError(
+            "init takes --machine only with --directory: leave out --machine, and give each node the setting 'machines'"
+        )
     if action != "init" and arguments.directory:
         raise InputError("--directory applies only to init")
     if not arguments.timeout > 0:

@@ -25,8 +25,11 @@ _VALUES: Final = {
     "config": ("FILE", "a TOML file with settings"),
     "socket": ("PATH", "the Unix socket that processes connect to"),
     "address": ("HOST:PORT", "the address at which the other nodes reach this one"),
-    "cluster": ("LIST", "instead of --join: the addresses of all nodes; without --directory, they need no init"),
-    "join": ("LIST", "nodes of the cluster, separated by commas; vsync member init creates it"),
+    "cluster": (
+        "LIST",
+        "instead of --join: the addresses of all nodes; without --directory, they need no 'vsync member init'",
+    ),
+    "join": ("LIST", "nodes of the cluster to join, separated by commas; 'vsync member init' creates the cluster"),
     "listen": ("HOST:PORT", "the address to bind, if it differs from --address"),
     "keys": ("FILES", "the key of the cluster, or several separated by commas"),
     "directory": ("DIR", "the data directory, for the node's persistent state"),
@@ -37,7 +40,7 @@ _VALUES: Final = {
 }
 _SWITCHES: Final = {
     "steps": "also record protocol steps in the trace",
-    "new": "first start only: bootstrap once a majority is up with --new",
+    "new": "for the first start only: form the cluster as soon as a majority of its nodes run with --new",
     "insecure": "use no key, so that whoever can connect has full access",
 }
 _WITHOUT_OPTION: Final = [

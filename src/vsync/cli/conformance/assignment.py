@@ -29,7 +29,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
     add = parser.add_argument
     add("name", nargs="?", choices=[*ASSIGNMENTS], metavar="NAME", help=f"one of {', '.join(ASSIGNMENTS)}")
-    languages = f"of the starter: {', '.join(LANGUAGES)} (default, and for store: python)"
+    languages = f"the language of the starter: {', '.join(LANGUAGES)} (default, and for store: python)"
     add("--language", choices=LANGUAGES, metavar="LANGUAGE", help=languages)
     add("-o", "--output", type=Path, metavar="DIR", help="the folder to write (default: NAME)")
 

@@ -54,11 +54,13 @@ if TYPE_CHECKING:
 
 DESCRIPTION = (
     "Test an implementation of group communication, or a replicated log such as Raft or Paxos (--level log), in any "
-    "language. The command starts copies of the program, plays "
-    "the network, the clock, the failure detector and the application, and checks each run. A failing run is "
-    "saved at once, shrunk if possible, and explained. Ctrl-C or SIGTERM ends the shrinking, and the smallest run so "
-    "far is reported.\n\n"
-    "The program exchanges JSON lines on standard input and output. --init writes one to begin with."
+    "language. The command starts copies of the program, plays the network, the clock, the failure detector and the "
+    "application, and checks each run. A failing run is saved at once, shrunk if possible, and explained. Ctrl-C or "
+    "SIGTERM ends the shrinking, and the smallest run so far is reported.\n\n"
+    "The program exchanges JSON lines on standard input and output. --init writes a starter program for you to "
+    "complete.\n\n"
+    "For group communication, the command also makes aimed runs, which lead into situations that random runs rarely "
+    "reach. --runs does not count those."
 )
 EXAMPLES = (
     "vsync conform --init python",
@@ -82,11 +84,16 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--level", choices=ALL_LEVELS, metavar="LEVEL", help=f"what to test: {', '.join(ALL_LEVELS)}")
     starters = f"write a starter instead: {', '.join(STARTERS)}; with --level log: {', '.join(LOG_STARTERS)}"
     add("--init", choices=STARTERS | LOG_STARTERS, metavar="LANGUAGE", help=starters)
-    runs = f"how many runs, beside aimed ones; a few are always made (default: {RUNS}; in real time {REAL_TIME_RUNS})"
+    runs = (
+        f"how many runs, not counting aimed runs; a few are always made (default: {RUNS}; in real time "
+        f"{REAL_TIME_RUNS})"
+    )
     add("--runs", type=positive, metavar="N", help=runs)
     limit = "end the command after this time, with a report of what was found (default: none)"
     add("--time-limit", type=positive, metavar="SECONDS", help=limit)
-    add("--seed", type=at_least(0), default=0, metavar="N", help="the first seed; each gives 100 runs (default: 0)")
+    add(
+        "--seed", type=at_least(0), default=0, metavar="N", help="the first seed; each seed gives 100 runs (default: 0)"
+    )
     add(
         "--nodes",
         type=positive,
@@ -97,25 +104,30 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--failures",
         type=positive,
         metavar="N",
-        help="how many nodes may crash or be suspected in a run (default: any, but not all crash for good, "
-        "and from fifo to total and in a log only a minority does)",
+        help="how many nodes may crash or be suspected in a run (default: any number, but not all crash permanently; "
+        "at the levels fifo, causal, total and log, only a minority does)",
     )
     add(
         "--faults",
         metavar="LIST",
-        help=f"none, or some of {', '.join(FAULTS)}, with commas (default: those of the level)",
+        help=f"the faults to inject: none, or a comma-separated list of {', '.join(FAULTS)} (default: those "
+        "of the level)",
     )
     add("--primitives", metavar="LIST", help=f"request only some of {', '.join(PRIMITIVES)} (default: all)")
     add_profile_options(parser)
-    add("--real-time", action="store_true", help="the program has its own timers and writes no done; no shrinking")
+    add(
+        "--real-time",
+        action="store_true",
+        help="for a program that uses its own timers and does not write 'done'; failing runs are not shrunk",
+    )
     patience = (
-        "virtual time for progress after the faults; a log fails only after ten times as long "
-        f"(default: {DEFAULTS.patience_ms})"
+        "the virtual time in which the group must make progress after the faults; "
+        f"at the level log, a run fails only after ten times as long (default: {DEFAULTS.patience_ms})"
     )
     add("--patience", type=positive, default=DEFAULTS.patience_ms, metavar="MS", help=patience)
-    timeout = f"real time for one step of a node (default: {DEFAULTS.step_seconds:g})"
+    timeout = f"the limit on the real time of one step of a node (default: {DEFAULTS.step_seconds:g})"
     add("--step-timeout", type=float, default=DEFAULTS.step_seconds, metavar="SECONDS", help=timeout)
-    memory = f"resident memory of one node, with its children (default: {DEFAULTS.memory_mib})"
+    memory = f"the limit on the resident memory of one node, with its child processes (default: {DEFAULTS.memory_mib})"
     add("--memory-limit", type=positive, default=DEFAULTS.memory_mib, metavar="MIB", help=memory)
     validate = "validate the steps that the program writes against the trace module in this folder (needs Java)"
     add("--spec-directory", type=Path, metavar="DIR", help=validate)
@@ -233,7 +245,7 @@ def _settings(arguments: argparse.Namespace) -> Settings:
 def _init(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     language, folder, is_log = arguments.init, Path(arguments.output or ""), arguments.level == LOG
     if arguments.program or (arguments.level and not is_log):
-        raise InputError("--init only writes a starter: leave out the program, and any level but log")
+        raise InputError("--init only writes a starter: leave out the program, and leave out --level unless it is log")
     refuse_beside(arguments, "--init", ["--spec-directory"], why="it only writes a starter")
     starter = (LOG_STARTERS if is_log else STARTERS).get(language)
     if starter is None:

@@ -118,7 +118,9 @@ def _compare_actions(
 ) -> Outcome:
     """Say whether a run has the recorded actions, up to the line that a trace module has rejected."""
     if rejected_line not in actions:
-        raise InputError(f"{name}: line {rejected_line}, which was rejected, is no step: was the file edited or cut?")
+        raise InputError(
+            f"{name}: line {rejected_line}, which the trace module rejected, is not a step: was the file edited or cut?"
+        )
     _show_stderr(run, terminal)
     taken = (each.as_line() for each in run.actions)
     pairs = (

@@ -28,7 +28,10 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command for a model that is named, and not given as a file."""
     option = model_changes.first_option(arguments)
     if unsupported := own_models.unsupported_option(arguments):
-        raise InputError(f"{option} cannot be combined with {unsupported}: it checks one model, as your own")
+        raise InputError(
+            f"{option} cannot be combined with {unsupported}: it checks a single changed model, which has no "
+            "expected result"
+        )
     model_changes.refuse_several(arguments.name, arguments)
     stored = _named(arguments.name[0], arguments.spec_directory, option)
     model = _as_own(model_changes.applied(stored, arguments), tlc_cache=arguments.tlc_cache)

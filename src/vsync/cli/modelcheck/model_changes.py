@@ -17,13 +17,26 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--constant",
         action="append",
         metavar="NAME=VALUE",
-        help="check one model as your own, with this entry added to its CONSTANTS; may be repeated",
+        help="check one model with this entry added to its CONSTANTS, and expect no particular result (repeatable)",
     )
-    add("--runs", type=positive, metavar="N", help="check one model as your own, in this many random runs")
     add(
-        "--steps", type=positive, metavar="N", help=f"the most steps in a random run (default: its table's, or {STEPS})"
+        "--runs",
+        type=positive,
+        metavar="N",
+        help="check one model in this many random runs, and expect no particular result",
     )
-    add("--seed", type=at_least(0), metavar="N", help=f"the seed of the random runs (default: its table's, or {SEED})")
+    add(
+        "--steps",
+        type=positive,
+        metavar="N",
+        help=f"the most steps in a random run (default: as in models.toml, or {STEPS})",
+    )
+    add(
+        "--seed",
+        type=at_least(0),
+        metavar="N",
+        help=f"the seed of the random runs (default: as in models.toml, or {SEED})",
+    )
 
 
 def first_option(arguments: argparse.Namespace) -> str:

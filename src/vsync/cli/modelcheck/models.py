@@ -40,10 +40,12 @@ from vsync.errors import InputError
 
 DESCRIPTION = (
     "Model-check the TLA+ specification with TLC: all quick models, the quick models of a module, or one model by "
-    "name. After an edit, the quick models are those most likely to refute it, and the first that does ends the check. "
-    "Each must give its expected verdict and any recorded number of states; a model with a planted bug "
-    "must be violated. Given a .cfg file, check a model of your own. If you check one model and it is violated, its "
-    "counterexample is told step by step, with the reason why it is one. Needs Java."
+    "name. Each model must give its expected verdict, and its recorded number of states if it has one. A model with a "
+    "planted bug must be violated. To check a model of your own, name its .cfg file. Needs Java.\n\n"
+    "If you have edited the specification, the command chooses the quick models that are most likely to find a mistake "
+    "in your edit. It stops at the first model that finds one.\n\n"
+    "If you check a single model and it is violated, the command prints the counterexample step by step, and explains "
+    "which rule it breaks."
 )
 EXAMPLES = (
     "vsync models --list",
@@ -54,7 +56,8 @@ EXAMPLES = (
 EXIT_CODES = {
     0: "every model gave its expected result, or your own model holds",
     1: "a model gave another result, or your own model is violated",
-    2: "something was not checked: invalid input, undecided liveness, an unread edited file, no Java, or Ctrl-C",
+    2: "something was not checked: invalid input, undecided liveness, an edited file that was not read, no "
+    "Java, or Ctrl-C",
 }
 
 
@@ -62,14 +65,22 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
     parser.add_argument("name", nargs="*", metavar="NAME", help="a model, a module, or a .cfg file of your own")
     model_changes.add_arguments(parser)
-    parser.add_argument("--full", action="store_true", help="include slow models, and the twins of planted bugs")
     parser.add_argument(
-        "--changed", action="store_true", help="like --full, but only those that have changed since their last --pin"
+        "--full",
+        action="store_true",
+        help="include slow models, and check that each model with a planted bug holds without it",
+    )
+    parser.add_argument(
+        "--changed",
+        action="store_true",
+        help="like --full, but only the models that have changed since their last --pin",
     )
     parser.add_argument("--all", action="store_true", help="after the check, show each model's bounds and counts")
     parser.add_argument("--list", action="store_true", help="list the models without checking them")
     parser.add_argument(
-        "--pin", action="store_true", help="record the results in results.toml; if there is none, in the models' tables"
+        "--pin",
+        action="store_true",
+        help="record the results in results.toml, or in models.toml if there is no results.toml",
     )
     parser.add_argument("--cores", type=positive, metavar="N", help="cores for TLC (default: all)")
     parser.add_argument(
@@ -78,15 +89,20 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--tlc-cache",
         action="store_true",
-        help="with VSYNC_TLA2TOOLS or --export: turn on that TLC's own cache for your own models",
+        help="with another TLC (VSYNC_TLA2TOOLS or --export): turn on its cache for your own models",
     )
     add_long_check_options(parser)
     parser.add_argument("--engine", choices=("tlc", "apalache"), default="tlc", help="the model checker (default: tlc)")
     parser.add_argument(
-        "--time-limit", type=positive, metavar="SECONDS", help="with apalache: the limit per query (default: none)"
+        "--time-limit",
+        type=positive,
+        metavar="SECONDS",
+        help="with --engine apalache: the time limit of each query (default: none)",
     )
     parser.add_argument(
-        "--variables", action="store_true", help="show each step's TLA+ action and variables, and the formulas"
+        "--variables",
+        action="store_true",
+        help="in a counterexample, show each step's TLA+ action and variables, and the formulas",
     )
     parser.add_argument(
         "--counterexamples",

@@ -262,9 +262,12 @@ def _trace(file: str | None, replay: ClusterReplay, is_whole: bool) -> Iterator[
         return
     if len(replay.runs) > 1:
         choices = [" ".join(str(site.path) for site in sites) for sites in replay.runs.values()]
-        raise InputError(f"a trace holds one run, so name the files of one: {'; or '.join(choices)}")
+        raise InputError(
+            "the recordings are of several runs, but a trace holds only one. Name the files of one run: "
+            f"{'; or '.join(choices)}"
+        )
     if file == STANDARD_STREAM:
-        raise InputError("the trace cannot go to standard output, which has the report: name a file")
+        raise InputError("the trace cannot go to standard output, because the report is printed there: name a file")
     check_derived_trace(Path(file), [site.path for site in replay.sites])
     with whole_file(Path(file), private=True) as partial, tempfile.TemporaryFile() as body:
         yield lambda lines: body.writelines(map(encoded, lines))

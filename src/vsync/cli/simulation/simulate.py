@@ -35,15 +35,16 @@ from vsync.sim.world import Line
 from vsync.traces.format import STANDARD_STREAM, Header, open_trace
 
 DESCRIPTION = (
-    "Run the protocols once in a simulator, with faults. The run is checked and written as a trace; "
-    "`vsync check --spec` has TLC check it too. A request or fault without a target is skipped.\n\n"
-    "After the faults, the protocols get time to finish. A new site need not get in if all the sites that it asks "
-    "have crashed. The same seed and options normally give the same trace on every computer with the same "
+    "Run the protocols once in a simulator, with faults. The run is checked and written as a trace; `vsync check "
+    "--spec` has TLC check it too. A request or fault is skipped if there is no process or site that it could apply "
+    "to.\n\n"
+    "After the faults, the protocols get time to finish. A new site is not required to join if all the sites that it "
+    "contacts have crashed. The same seed and options normally give the same trace on every computer with the same "
     "versions of vsync and Python.\n\n"
-    "By default, packets between running sites arrive reliably, and the simulator tells the sites whom to "
-    "suspect. --links and --detector bring in vsync's own link protocol and failure detector. The network then "
-    "keeps losing datagrams after the other faults have stopped. With very heavy loss, even a correct run might "
-    "never settle, so after five more virtual minutes, loss is limited to 20 percent and corruption to 5 percent."
+    "By default, packets between running sites arrive reliably, and the simulator tells the sites whom to suspect. "
+    "--links and --detector turn on vsync's own link protocol and failure detector. The network then keeps losing "
+    "datagrams after the other faults have stopped. With very heavy loss, even a correct run might never settle, so "
+    "after five more virtual minutes, loss is limited to 20 percent and corruption to 5 percent."
 )
 EXAMPLES = ("vsync simulate", "vsync simulate --seed 7 --sites 6 --loss 20 -o lossy.jsonl")
 EXIT_CODES = {0: "the run keeps all guarantees", 1: "the run violates a guarantee, fails or does not settle"}
@@ -115,9 +116,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "-o", "--output", metavar="FILE", help=f"the trace file (default: {TRACE}; stdout if redirected or with --json)"
     )
     parser.add_argument(
-        "--service-only", action="store_true", help="record only service events, which cannot be replayed"
+        "--service-only",
+        action="store_true",
+        help="record only the events that processes observe; such a trace cannot be replayed",
     )
-    parser.add_argument("--drawn", action="store_true", help="draw size and faults from the seed")
+    parser.add_argument(
+        "--drawn", action="store_true", help="choose the size of the system and the faults at random, from the seed"
+    )
     parser.add_argument("--nodes", action="store_true", help="run whole nodes, with a workload and faults")
     parser.add_argument("--workload", default="", metavar="NAME", help="with --nodes: run this workload")
     parser.add_argument("--fault", default="", metavar="NAME", help="with --nodes: inject only this fault")

@@ -99,21 +99,23 @@ from vsync.traces.jepsen_store import is_of_jepsen
 DESCRIPTION = (
     "Check traces of vsync or of any other system against the guarantees of virtual synchrony, and explain the "
     "violations. If a trace does not exercise a guarantee, the summary counts it among those that do not apply, and "
-    "--all lists it as not checked. If a gap in a log is the reason, the summary names the guarantee and the log. "
-    "The output of Jepsen and Maelstrom is recognized, and checked for what its workload promises.\n\n"
-    "A folder stands for the .jsonl files in and below it, also in linked and hidden folders. A folder that "
-    "cannot be read is an error. The report mentions the other files, and any link to a folder above, which is "
-    "not followed.\n\n"
-    "Logs whose headers name the same run are checked together. Other logs belong together if one refers to "
-    "another, as when A's log has a view with B, or delivers a message that B's log multicasts. A log that fits "
-    "several named runs belongs to the one that shares the innermost folder with it, and to none in a tie. A run "
-    "without a name also gets the other unnamed logs in its folder. Two files with events of the same process are "
-    "different runs, unless they are parts of one rotated log.\n\n"
-    "Each cluster of vsync's nodes names its run. A wrong setting 'cluster' can let each node create its own, so "
-    "runs in one folder that have no node in common are undecided. Give separate clusters a folder each. The logs "
-    "of 0.13.0 and earlier do not name their node, so each of their runs holds by itself.\n\n"
-    "The counterexample of a model, and a simulated run in which your application has failed, give 1 even if "
-    "their events keep all guarantees. With --guarantee, only that guarantee counts."
+    "--all lists it as not checked. If a guarantee cannot be checked because of a gap in a log, the summary names the "
+    "guarantee and the log. The output of Jepsen and Maelstrom is recognized, and checked for what its workload "
+    "promises.\n\n"
+    "If you name a folder, the command checks the .jsonl files in and below it, including those in linked and hidden "
+    "folders. A folder that cannot be read is an error. The report mentions the files that were skipped. A link to an "
+    "enclosing folder is reported, and not followed.\n\n"
+    "Logs whose headers name the same run are checked together. Other logs belong together if one refers to another, "
+    "as when A's log has a view with B, or delivers a message that B's log multicasts. If a log fits several named "
+    "runs, it joins the run that is nearest to it in the folder tree, or none if there is a tie. An unnamed run also "
+    "includes the other unnamed logs in its folder. Two files with events of the same process are different runs, "
+    "unless they are parts of one rotated log.\n\n"
+    "Each vsync cluster writes the name of its run into its logs. If the setting 'cluster' is wrong, each node may "
+    "form a cluster of its own, whose log looks correct by itself. So if the runs in one folder have no node in "
+    "common, the verdict is undecided. Put the logs of separate clusters into separate folders. Logs of vsync 0.13.0 "
+    "and earlier do not name their node, so each of their runs is checked by itself.\n\n"
+    "The exit code is 1 for the counterexample of a model, and for a simulated run in which your application has "
+    "failed, even if no guarantee is violated. With --guarantee, only that guarantee counts."
 )
 EXAMPLES = (
     "vsync check logs/ --guarantee VirtualSynchrony",
@@ -134,7 +136,7 @@ TRACE_OPTIONS = ("--merge", "--guarantee", "--require", "--views", "--junit", "-
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
     add = parser.add_argument
-    add("file", nargs="+", metavar="FILE", help="a trace, a directory of traces, a store folder, or - for stdin")
+    add("file", nargs="+", metavar="FILE", help="a trace, a directory of traces, a Jepsen store folder, or - for stdin")
     add("--merge", action="store_true", help="check the files together, as the logs of one run")
     add("-o", "--output", metavar="FILE", help="with --merge: write the merged trace to this file")
     add("--all", action="store_true", help="list every guarantee with its verdict, and why any was not checked")
@@ -149,7 +151,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_allow(parser, *CAUSES)
     add("--model", metavar="NAME", help="check client histories of a register, counter, set, map, queue, lock, ...")
     add("--initial", metavar="JSON", help="for histories: the initial value of each key")
-    add("--budget", type=positive, metavar="N", help="for histories: the most steps of the search for a key")
+    add("--budget", type=positive, metavar="N", help="for histories: the maximum number of search steps per key")
     add("--views", action="store_true", help="list what happened in each view")
     add("--junit", type=Path, metavar="FILE", help="write the verdicts as JUnit XML")
     add("--spec", action="store_true", help="also check with TLC: protocol events, or a history (slower; needs Java)")

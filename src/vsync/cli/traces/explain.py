@@ -50,9 +50,9 @@ from vsync.traces.format import CONFORM, STANDARD_STREAM, Failure, Header, failu
 from vsync.traces.record import Record
 
 DESCRIPTION = (
-    "Explain why a trace violates a guarantee: the rule, the few events that violate it, and the argument. "
-    "For a simulated run whose replicas differ, show the first divergence.\n\n"
-    "The smaller trace of --minimise has your options in its header, so whoever gets it needs none."
+    "Explain why a trace violates a guarantee: the rule, the few events that violate it, and the argument. For a "
+    "simulated run whose replicas differ, show the first divergence.\n\n"
+    "--minimise stores your options in the header of the smaller trace, so others can check that trace without them."
 )
 EXAMPLES = ("vsync explain run.jsonl", "vsync explain run.jsonl --minimise -o small.jsonl", "vsync explain --examples")
 EXIT_CODES = {

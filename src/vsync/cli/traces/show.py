@@ -165,14 +165,15 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "-o", "--output", metavar="FILE", help="a .html or .svg file (default: ./NAME.html for NAME.jsonl)"
     )
     parser.add_argument("--group", metavar="NAME", help="draw only this group")
-    parser.add_argument("--guarantee", metavar="NAME", help="if several are violated, mark this one")
+    parser.add_argument("--guarantee", metavar="NAME", help="if several guarantees are violated, highlight this one")
     parser.add_argument("--from", dest="first", type=positive, metavar="LINE", help="begin at this line's step")
     parser.add_argument("--to", dest="last", type=positive, metavar="LINE", help="end at this line's step")
     parser.add_argument("--around", type=positive, metavar="LINE", help="draw only the events around this line")
     parser.add_argument(
         "--packets",
         action="store_true",
-        help="draw packets and protocol steps of vsync scenario, learn, conform, or simulate without --nodes or "
+        help="also draw packets and protocol steps, for a trace from vsync scenario, learn, conform, or "
+        "simulate without --nodes or "
         "--service-only",
     )
     add_addresses(parser)
