@@ -1,4 +1,7 @@
-"""The options that say which guarantees are checked. They load the trace checker, which other commands do not need."""
+"""The options that select which guarantees are checked.
+
+They are separate from `options` because they import the trace checker, which other commands do not need.
+"""
 
 import argparse
 from collections.abc import Iterable
@@ -29,9 +32,10 @@ def add_check_options(parser: argparse.ArgumentParser) -> None:
 
 
 def check_options(arguments: argparse.Namespace, only: Iterable[str] | None, also: Iterable[str] = ()) -> CheckOptions:
-    """Return the guarantees to check: `only` these, or those of the profile, and `also` these.
+    """Return the `CheckOptions` that the command line asks for.
 
-    Raises InputError for an unknown name.
+    `only` names the guarantees to check, or is None for those of the profile. `also` names guarantees to check in
+    addition. Raises InputError for an unknown name.
     """
     also, without = tuple(also), tuple(arguments.without or ())
     only = None if only is None else tuple(only)

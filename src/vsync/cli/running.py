@@ -31,7 +31,10 @@ OPTIONAL_PACKAGES = {
 
 
 def run_command(name: str, words: Sequence[str], *, owns_process: bool) -> int:
-    """Run the command with these arguments, and return the exit code. It `owns_process` unless a program calls it."""
+    """Run the command `name` with the arguments `words`, and return its exit code.
+
+    `owns_process` is false if another program calls the command in its own process.
+    """
     if not sys.stderr:  # closed, as by `2>&-`
         with Path(os.devnull).open("w", errors="replace") as nowhere, contextlib.redirect_stderr(nowhere):
             return run_command(name, words, owns_process=owns_process)

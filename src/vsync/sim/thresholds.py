@@ -1,6 +1,7 @@
 """Thresholds that a simulated run may lower, so that a few sites and messages reach the code for large cases.
 
-They are constants of their modules, because no node may choose its own. So a world replaces them during each move.
+The thresholds are module constants, not settings, because all nodes must use the same values. So a world replaces the
+constants temporarily during each move.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ def checked(thresholds: object) -> dict[str, int]:
 
 @contextlib.contextmanager
 def lowered(thresholds: Mapping[str, int]) -> Iterator[None]:
-    """Give the constants these values during the block."""
+    """Set the module constants named in ``thresholds`` to the given values during the ``with`` body."""
     usual = [(module, name, getattr(module, name)) for name in thresholds for module in _MODULES[name]]
     try:
         for module, name, _ in usual:

@@ -12,7 +12,11 @@ from vsync.tools.durability.restoring import restore
 
 
 def with_flipped_bit(files: Mapping[str, bytes], at: float) -> dict[str, bytes]:
-    """Return the one file that is changed. Zeros, a write-ahead log's stale end and files set aside are skipped."""
+    """Flip one bit at the fraction ``at`` of the files' total length, and return the changed file by its name.
+
+    Zero bytes, the stale end of a write-ahead log, and files that were set aside as damaged are skipped. The result is
+    empty if no byte is left to change.
+    """
     files = {name: data for name, data in files.items() if ".sqlite.damaged" not in name}
     used = {name: _current_frames(data) if name.endswith("-wal") else data for name, data in files.items()}
     place = int(at * sum(map(len, used.values())))

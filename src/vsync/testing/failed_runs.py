@@ -1,11 +1,11 @@
-"""What a user gets of a failing run: notes on its error, and files that outlast the process.
+"""Reports a failing run to the user: adds notes to its error, and writes files that outlast the process.
 
-The files are a trace, for ``vsync show``, and a report in plain text. They hold the error as it is printed, and the
-steps that repeat the run. They do not hold the bodies of messages or the arguments of calls, because such files end up
-among the artifacts of CI jobs.
+The files are a trace, for ``vsync show``, and a report in plain text. They contain the error as it is printed, and the
+steps that repeat the run. They do not contain the bodies of messages or the arguments of calls, because such files end
+up among the artifacts of CI jobs.
 
-Those are in the journals of the run, which ``vsync replay`` tells, and which go into a folder beside that one. Writing
-journals takes time, so a search begins with it only when it repeats a run that has failed.
+The bodies and arguments are in the journals of the run, which go into a separate folder, and which ``vsync replay`` can
+show. Writing journals takes time, so a search writes them only when it repeats a run that has failed.
 """
 
 from __future__ import annotations
@@ -274,7 +274,10 @@ def _report_text(run: FailedRun, told: Sequence[ToldStep], divergence: Divergenc
 
 
 def _name_for_replay(main: Any) -> str:
-    """Return a name such as ``shop.py:main``. A machine has none, and nor has a function inside another."""
+    """Return the argument for ``vsync replay --main`` that names ``main``, such as ``shop.py:main``.
+
+    The result is empty if ``main`` cannot be named so, as for a machine's method or a nested function.
+    """
     if not (inspect.isfunction(main) and main.__qualname__.isidentifier() and Path(inspect.getfile(main)).is_file()):
         return ""
     return f"{os.path.relpath(inspect.getfile(main))}:{main.__name__}"

@@ -39,7 +39,7 @@ S = TypeVar("S")
 
 
 def kinds() -> tuple[type[BaseException], ...]:
-    """The exceptions by which a test fails. That of ``pytest.fail`` is not an ``Exception``."""
+    """Return the exception classes by which a test fails. That of ``pytest.fail`` is not an ``Exception``."""
     return (Exception, pytest.fail.Exception) if (pytest := sys.modules.get("pytest")) else (Exception,)
 
 

@@ -121,7 +121,7 @@ class Hosts:
         )
 
     def _require(self, numbers: Iterable[int], *, may_be_removed: bool = True) -> None:
-        """A test with a fault at a node that does not exist would pass without its fault."""
+        """Raise ``InputError`` if one of these nodes does not exist. Otherwise a test would pass without its fault."""
         for number in numbers:
             if number not in (self._hosts if may_be_removed else self.numbers):
                 raise InputError(f"there is no node {number!r}: choose from {', '.join(map(str, self.numbers))}")

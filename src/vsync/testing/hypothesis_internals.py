@@ -43,13 +43,13 @@ INVARIANT: Final = stateful.INVARIANT_MARKER
 
 
 class Rule(Protocol):
-    """What Hypothesis knows of a rule. An invariant has only the first two of these.
+    """What Hypothesis knows of a rule. An invariant has only ``function`` and ``preconditions``.
 
     Attributes:
         arguments: The strategies, as they were written.
         arguments_strategies: The same, but those of a bundle give a reference, which Hypothesis's loop resolves.
-        bundles: Those from which it takes values.
-        targets: The names of those to which it adds its result.
+        bundles: The bundles from which the rule takes values.
+        targets: The names of the bundles to which the rule adds its result.
     """
 
     function: Callable[..., Any]
@@ -72,7 +72,7 @@ def set_function(rule: Rule, function: Callable[..., Any]) -> None:
 
 
 def set_preconditions(rule: Rule, conditions: Sequence[Callable[[Any], object]]) -> None:
-    """Replace the preconditions that Hypothesis asks, in the same way."""
+    """Replace the preconditions that Hypothesis checks for a rule, even if its version freezes rules."""
     object.__setattr__(rule, "preconditions", tuple(conditions))
 
 
@@ -159,9 +159,11 @@ def steer(
     between_steps: Callable[[], None],
     draw_rule: Callable[[], tuple[Rule, dict[str, Any]]],
 ) -> None:
-    """Have Hypothesis call these if it runs this machine. ``between_steps`` is also called before the first step.
+    """Take over the choice of rules for a machine, if Hypothesis runs it.
 
-    Its own strategy for the next rule knows nothing of what a step has done, and switches half of the rules off.
+    ``begin`` is called once at the start. ``between_steps`` is called before the first step and after each step.
+    ``draw_rule`` replaces Hypothesis's own strategy for the next rule, which knows nothing of what a step has done, and
+    switches half of the rules off.
     """
     check_invariants = state.check_invariants
 
@@ -209,15 +211,18 @@ class Choosing:
 
     @property
     def count(self) -> int:
-        """How many have been made."""
+        """The number of choices that have been made in this run."""
         return len(self._data.nodes)
 
     def made(self, first: int = 0) -> Choices:
-        """Return those that have been made, from this index on."""
+        """Return the choices that have been made in this run, from the index ``first`` on."""
         return tuple(node.value for node in self._data.nodes[first:])
 
     def supply(self, choices: Choices) -> None:
-        """Fix the next ones, in place of any that were fixed. Hypothesis draws those after them, without a limit."""
+        """Make Hypothesis use ``choices`` as its next choices, in place of any that were supplied before.
+
+        After them, Hypothesis draws its own choices again, without a limit on their number.
+        """
         self._data.prefix, self._data.index, self._data.max_choices = choices, 0, None
 
     def supply_step(self, choices: Choices) -> None:
@@ -258,7 +263,10 @@ class Choosing:
 
 
 class NotAllowed(BaseException):
-    """Hypothesis would not have made this call. An Exception would be reported as a failure of the run."""
+    """Raised when a recorded call is repeated in a state in which Hypothesis would not have made it.
+
+    This is a ``BaseException``, because an ``Exception`` would be reported as a failure of the run.
+    """
 
 
 class ChoiceLog:
@@ -271,7 +279,11 @@ class ChoiceLog:
         vars(self._data).update(draw=self._noting)
 
     def behind(self, value: object, strategy: object) -> Choices:
-        """Return the choices of the latest draw that fits best. A rule does not always get the very object drawn."""
+        """Return the choices from which Hypothesis has drawn ``value``.
+
+        A rule does not always get the very object that was drawn. So this takes the latest draw that best matches the
+        strategy and the value.
+        """
         if not self._drawn:
             return ()
         _, _, span = max(reversed(self._drawn), key=lambda each: (each[0] is strategy, each[1] is value))
@@ -318,7 +330,11 @@ class Redrawing:
 
 
 def _drawn_from(data: Any, strategy: st.SearchStrategy[Any]) -> Any:
-    """Some strategies take choices from the current test, whatever they are given: a list takes its length there."""
+    """Draw a value of a strategy, taking all choices from ``data``.
+
+    Some strategies take choices from the current test, whatever they are given: a list takes its length there. So
+    ``data`` temporarily replaces the data of the current test.
+    """
     context = current_build_context()
     of_test, context.data = context.data, data
     try:
@@ -328,7 +344,11 @@ def _drawn_from(data: Any, strategy: st.SearchStrategy[Any]) -> Any:
 
 
 def _with_a_lower_index(choices: Choices) -> Iterator[Choices]:
-    """A list from which a strategy samples is often shorter once steps are left out."""
+    """Yield variants of ``choices`` in which one integer is slightly lower.
+
+    A list from which a strategy samples is often shorter once steps are left out, so the wanted element has a lower
+    index.
+    """
     for distance in range(1, TRIES):
         for place, choice in enumerate(choices):
             if type(choice) is int and choice >= distance:

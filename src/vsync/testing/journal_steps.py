@@ -1,7 +1,8 @@
-"""Tells what applications have done and seen, as one list of steps (``vsync.check.narration.steps``).
+"""Describes what applications have done and seen, as one list of steps (``vsync.check.narration.steps``).
 
-The calls and notices come from journals, or from the ``Timeline`` of a simulation. So ``vsync replay`` and the report
-of a failing run have the same sentences, and the same numbers.
+The input is the calls that each application has made, and the *notices* (deliveries, views and results) that its site
+has sent it. These come from journals, or from the ``Timeline`` of a simulation. So ``vsync replay`` and the report of a
+failing run have the same sentences, and the same step numbers.
 """
 
 from __future__ import annotations
@@ -74,7 +75,7 @@ class Sent(NamedTuple):
 
 
 class Moment(NamedTuple):
-    """The ``source`` of a step.
+    """The facts behind one step of an application: when it happened, and what it concerns. It is the step's ``source``.
 
     Attributes:
         seconds: The time since its node was opened.
@@ -266,7 +267,10 @@ class JournalTeller(Observer):
     def _step(
         self, moment: Moment, spawn: int, words: str, text: str, drawn: Line | None = None, place: Place | None = None
     ) -> ToldStep:
-        """Return a step. JSON has the ``words``, and a reader the ``text``."""
+        """Return a step of the process number ``spawn``.
+
+        ``text`` is shown to the reader, and ``words`` goes into JSON.
+        """
         who = self._names.of(self._latest[spawn]) if spawn in self._latest else node_name(self._node)
         wordings = (words, *(f"{each} {text}" for each in _spellings(self._latest.get(spawn))))
         told = Told(f"{who} {text}", who, wordings, drawn=(drawn | {"process": who},) if drawn else ())
@@ -275,7 +279,11 @@ class JournalTeller(Observer):
         return ToldStep(sentences=(told,), words=words, time=time, place=str(place or ""), source=moment)
 
     def _message(self, event: str, sender: Address | None, body: bytes, with_bodies: bool) -> Line:
-        """Journals have no identifier for a message, so its multicast and its deliveries are matched by its body."""
+        """Return the line of a trace that draws the multicast or the delivery of a message.
+
+        Journals have no identifier for a message, so its multicast and its deliveries are matched by its sender and
+        body.
+        """
         label = body_text(body, with_bodies=with_bodies, characters_max=self._detail.characters_max)
         return {"event": event, "message": f"{sender} {hash(bytes(body))}", "label": label}
 

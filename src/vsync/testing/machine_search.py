@@ -144,7 +144,11 @@ class MachineSearch:
         return evolve(run, how_to_repeat=programs.program_text(self._machine, steps, uses_random=self._uses_random))
 
     def _is_shown(self, output: object) -> bool:
-        """Hypothesis takes an early end for an error, and offers a seed that reproduces that."""
+        """Return whether a message of Hypothesis should be printed.
+
+        When we end the search early, Hypothesis takes that for an error, and offers a seed that reproduces it. That
+        offer is hidden.
+        """
         return "@seed(" not in str(output) or not (self._progress.stopped_by or self._report.run)
 
     def _search(self) -> None:
@@ -181,7 +185,10 @@ class MachineSearch:
         return self._last_failed and self._with_program(self._last_failed, made)
 
     def _initializers(self, steps: Sequence[Step]) -> int:
-        """Count the calls without which a run is not one of this machine. Any seed will do, also the default."""
+        """Count the calls of initializers among ``steps``. A run that lacks one is not a valid run of this machine.
+
+        ``reseed`` is not counted, because any seed will do, including the default.
+        """
         initializers, _, _ = rules_of(self._machine)
         rules = [rule for rule in initializers if rule.function.__name__ != "reseed"]
         return sum(step.rule is rule for step in steps for rule in rules)

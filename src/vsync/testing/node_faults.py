@@ -1,8 +1,9 @@
-"""The faults of whole nodes as values, the code that carries them out, and one way to draw them.
+"""Defines the faults of whole nodes as values, with the code that injects them, and one way to draw them at random.
 
-Whoever makes random runs draws a list of these, and shrinks a failing run by leaving some out. So each fault makes
-sense in any state of the cluster, unlike the method of ``Cluster`` behind it: a node whose disk is to be lost is
-crashed first, a fault of a node that no longer exists does nothing, and an operator who is refused gives up.
+A random test draws a list of these faults, and shrinks a failing run by leaving some out. So each fault must be valid
+in any state of the cluster, unlike the method of ``Cluster`` that implements it. For example, a node whose disk is to
+be lost is crashed first, a fault at a node that no longer exists does nothing, and an operator whose command is refused
+gives up.
 
 Spec: the environment of SiteViews, SiteViewsNodes and Recovery.
 """
@@ -304,7 +305,11 @@ def repairs(cluster: Cluster) -> list[Fault]:
 
 
 async def give(cluster: Cluster, command: Command) -> bool:
-    """Give an operator's command, and return False if it has no effect. A change that times out may still have one."""
+    """Carry out an operator's command, and return whether it may have had an effect.
+
+    A change of the cluster that times out may still take effect, so it returns True. A backup that times out returns
+    False.
+    """
     if not isinstance(command, AddNode | Restore) and command.node not in cluster.numbers:
         return False
     try:
@@ -320,7 +325,10 @@ async def give(cluster: Cluster, command: Command) -> bool:
 
 
 def _known(cluster: Cluster, *nodes: int) -> list[int]:
-    """Shrinking may have left out the step that adds a node. But no step adds a node 0, so that stays an error."""
+    """Return the numbers in ``nodes``, without those of nodes that were never added to the cluster.
+
+    Shrinking may have left out the step that adds a node. Numbers below 1 are kept, so that they still cause an error.
+    """
     return [node for node in nodes if node in cluster._hosts or node < 1]
 
 

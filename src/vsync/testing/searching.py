@@ -185,7 +185,7 @@ def _shrink(application: _Application, seed: int, schedule: Sequence[Outage], re
 
 
 def _as_crash(outage: Outage) -> list[Outage]:
-    """Return what is simpler than a fault."""
+    """Return the simpler variant of an outage that shrinking tries: a plain crash of the same nodes."""
     return [evolve(outage, fault=Crash(outage.fault.nodes))]
 
 

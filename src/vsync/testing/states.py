@@ -12,7 +12,10 @@ SHOWN_BYTES: Final = 60
 
 
 class Read(NamedTuple):
-    """A message that a member has read: in words, and which ``copy`` of that from its sender in the view, from 1."""
+    """A message that a member has read, identified by its sender and its description in ``text``.
+
+    ``copy`` counts the equal messages from that sender in the view, from 1.
+    """
 
     sender: Address
     text: str

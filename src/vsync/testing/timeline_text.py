@@ -1,4 +1,4 @@
-"""Makes the steps of a failing run (``journal_steps``), and picks those that a reader needs first."""
+"""Describes the steps of a failing run (see ``journal_steps``), and selects those that a short report shows."""
 
 from __future__ import annotations
 

@@ -159,7 +159,7 @@ class VirtualDisk:
 
     @property
     def is_limited(self) -> bool:
-        """Whether it can be full."""
+        """Whether the disk can become full, because its size was limited or something else has filled it."""
         return self.size < LARGE_BYTES or self.foreign_bytes > 0
 
     def space(self) -> DiskSpace:
@@ -205,7 +205,7 @@ class VirtualDisk:
 
 
 class _Queue:
-    """The work of one thread. The first job ``began`` at that time, and ends with ``timer``."""
+    """The pending disk jobs of one thread. ``began`` is when the first job started, and ``timer`` ends that job."""
 
     def __init__(self, process: VirtualProcess, jobs: deque[tuple[Work, asyncio.Future[Any]]]) -> None:
         self.process = process
@@ -215,7 +215,11 @@ class _Queue:
 
 
 def end_of_current_frames(wal: BinaryIO) -> int:
-    """SQLite overwrites its log from the start, with a new salt in the frames (its file format, section 4)."""
+    """Return the offset at which the valid frames of an SQLite write-ahead log end.
+
+    SQLite overwrites its log from the start, with a new salt in the frames (its file format, section 4). So the frames
+    with another salt are stale.
+    """
     header = wal.read(HEADER.size)
     frame_bytes, salt = FRAME_HEADER.size + int.from_bytes(header[8:12]), header[16:24]
 

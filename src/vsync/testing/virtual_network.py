@@ -45,13 +45,15 @@ class Signal(Enum):
 
 
 class Wires:
-    """What is between the hosts.
+    """The simulated network between the hosts, with its present faults.
 
-    ``cut`` has the pairs of addresses from the first of which nothing reaches the second. For the pairs in
-    ``rejected``, a firewall refuses new connections and resets those that are open. ``bandwidth`` has the bytes per
-    second that a host can send, if they are limited; ``skew``, by how many seconds its wall clock is ahead.
-    ``names`` has the addresses to which a host name with a port resolves. ``keys`` has the content of each host's key
-    file; that of the other hosts is under the empty name.
+    Attributes:
+        cut: The pairs (A, B) of addresses for which nothing from A reaches B.
+        rejected: The pairs for which a firewall refuses new connections, and resets those that are open.
+        bandwidth: The bytes per second that each host can send, if that is limited.
+        skew: By how many seconds the wall clock of each host is ahead.
+        names: The addresses to which each host name with a port resolves.
+        keys: The content of each host's key file. The entry with the empty name applies to all other hosts.
     """
 
     def __init__(self, chance: Random, delay_seconds: tuple[float, float]) -> None:
@@ -95,7 +97,10 @@ class _HostKeys(Keys):
 
 
 class Plug(Network):
-    """The network as one start of a process has it. Plugs with the same ``host`` are connected by local sockets."""
+    """The connection of one process to the simulated network. A restarted process gets a new ``Plug``.
+
+    Plugs with the same ``host`` are connected by local sockets.
+    """
 
     def __init__(self, wires: Wires, address: str, host: str = "") -> None:
         super().__init__()
@@ -111,7 +116,10 @@ class Plug(Network):
         wires.plugs[address] = self
 
     def pull(self, *, power: bool) -> None:
-        """Let nothing more come from this process. If its host still has power, that ends its connections."""
+        """Disconnect this process from the network, so that nothing more comes from it.
+
+        With ``power``, its host is still running, and closes the process's connections.
+        """
         self.accept, self.has_power, self.is_in = None, power, False
         for end in list(self.ends):
             end.abort()
@@ -126,7 +134,10 @@ class Plug(Network):
         return self.reaches(address) and (address, self.address) not in self.wires.cut
 
     def connection(self, on_frame: Callable[[Connection, Frame], None]) -> Connection:
-        """A recording's clock travels beside the bytes. Among them, it would take bandwidth, and change the run."""
+        """Return a plain connection, which does not put the clock of a recording into its bytes.
+
+        In a simulation that clock travels beside the bytes. Among them, it would take bandwidth, and change the run.
+        """
         return Connection(on_frame)
 
     async def listen(self, address: str, accept: Callable[[], Any]) -> Callable[[], object]:
@@ -145,7 +156,10 @@ class Plug(Network):
         return self.wires.names.get(address, [address])
 
     def may_be_dialled_late(self, settings: Settings) -> bool:
-        """Any host may have lost power. Only at an address that was never used is there nothing to wait for."""
+        """Return whether other nodes may be slow to connect to this process, because its address was used before.
+
+        Any host may have lost power. Only at an address that was never used is there nothing to wait for.
+        """
         return self._had_a_process
 
     def microseconds(self) -> int:

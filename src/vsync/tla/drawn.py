@@ -1,11 +1,11 @@
-"""A run that Hypothesis makes. The `chooser` picks its moves, and Hypothesis stores them as its own choices.
+"""Connects one run of a machine to Hypothesis. `chooser` picks the moves, and Hypothesis stores them as its choices.
 
-Each move is one number, followed by the choices behind the arguments of a rule. That is also so for the moves that are
-repeated from an earlier run. So the stored choices repeat the run in any process, without the runs before it. When
-Hypothesis gives such choices, from its database or in order to shrink them, the chooser has no say.
+Each move is stored as one number, followed by the choices for the arguments of a rule. Moves that are repeated from an
+earlier run are stored in the same way. So the stored choices repeat the run in any process, without the runs before it.
+When Hypothesis supplies the choices, from its database or while shrinking, the chooser is not used.
 
-In an `overlapping` test, a second number follows the first. It is 0 if the loop runs until it is idle, and otherwise
-one more than the iterations before its pause.
+In an `overlapping` test, a second number follows the first. It is 0 if the event loop runs until it is idle. Otherwise
+it is one more than the number of iterations before the loop pauses.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ class _Position(NamedTuple):
 
 
 class DrawnRun:
-    """Steers the machine of an example, if Hypothesis runs it. Then its calls are recorded, and told to the search.
+    """Controls a machine while Hypothesis runs it: picks its moves, records its calls, and reports to the `Search`.
 
     For a step that the specification offers, Hypothesis calls the rule `for_actions`, which calls `take_chosen_step`.
     """
@@ -218,7 +218,10 @@ class DrawnRun:
         return rule, {name: self._choosing.draw(strategy) for name, strategy in rule.arguments_strategies.items()}
 
     def _offers(self, kind: int) -> Sequence[Any]:
-        """Returns the possible arguments of a move. A rule has one offer at most, and draws its own."""
+        """Return the possible arguments for a kind of move. The result is empty if no such move is possible.
+
+        A rule that may be called has a single, empty offer, because the rule draws its own arguments.
+        """
         __tracebackhide__ = True
         if kind < len(self._actions):
             return self._example.offers(self._actions[kind])

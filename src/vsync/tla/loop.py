@@ -173,7 +173,10 @@ class SteppedLoop(VirtualLoop):
             self.close()
 
     def close(self) -> None:
-        """Parks the tasks that are left. If one were freed, it might catch the errors of the closed loop for ever."""
+        """Close the loop, and park the remaining tasks: they count as cancelled, and never run again.
+
+        If such a task were freed instead, it might catch the errors of the closed loop forever.
+        """
         for task in self._tasks.pending():
             park(task)
         self._tasks.stop_watching()
@@ -209,7 +212,10 @@ class SteppedLoop(VirtualLoop):
         return handle
 
     def call_later(self, delay: float, *arguments: Any, **options: Any) -> asyncio.TimerHandle:  # type: ignore[override]
-        """Code that sleeps for the rest of a period, such as 1e-17 seconds, needs the clock to move by that too."""
+        """Set a timer, and round a tiny positive delay up so that the clock really advances.
+
+        Code that sleeps for the rest of a period, such as 1e-17 seconds, relies on that.
+        """
         self._note_handled_error()  # the task may be about to await a future that this loop has not made
         return super().call_later(max(delay, math.ulp(self.time())) if delay > 0 else delay, *arguments, **options)
 
@@ -293,7 +299,11 @@ class SteppedLoop(VirtualLoop):
     # -- Running callbacks
 
     def _run_once(self) -> None:
-        """All that `run_forever` does. It also keeps the clock of a `VirtualLoop` from jumping to the next timer."""
+        """Call the test's function, run the callbacks that become ready, and stop the loop.
+
+        `run_forever` calls this once. Overriding it also keeps the clock of `VirtualLoop` from jumping to the next
+        timer.
+        """
         __tracebackhide__ = True
         self.stop()
         try:
@@ -394,7 +404,10 @@ class SteppedLoop(VirtualLoop):
                 return
 
     def _cancel_tasks(self) -> None:
-        """Cancels the tasks again and again, since a cleanup may wait too. Parks those that keep ignoring that."""
+        """Cancel the pending tasks repeatedly, since a task may wait again during its cleanup.
+
+        A task that survives all cancellations is parked: it counts as cancelled, and never runs again.
+        """
         for _ in range(CLEANUPS_MAX):
             pending = self._tasks.pending()
             if not pending or not self._run_at_end(partial(_cancel_all, pending)):

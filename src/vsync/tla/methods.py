@@ -1,4 +1,4 @@
-"""The methods of a machine that are for actions: which arguments they get, and which steps they decline."""
+"""Wraps the methods of a machine that implement actions: converts their arguments, and checks their preconditions."""
 
 from __future__ import annotations
 
@@ -18,10 +18,12 @@ INIT: Final = "Init"
 
 
 class Method:
-    """The function for an action, with its preconditions. Raises InputError if one names an unknown argument.
+    """The user's method for one action, with its preconditions.
+
+    Raises InputError if a precondition has a parameter that the method lacks.
 
     Attributes:
-        names: Those of its parameters in TLA+. One with a default is left to Python.
+        names: The TLA+ names of the method's parameters. A parameter with a default is left out, and keeps its default.
     """
 
     def __init__(self, action: str, function: Callable[..., Any], conditions: Sequence[Callable[..., object]]) -> None:
@@ -52,7 +54,7 @@ class Method:
         return keywords
 
     def accepted(self, machine: object, offers: Sequence[Named]) -> Sequence[Named]:
-        """Returns those of these arguments for which all preconditions hold."""
+        """Return the sets of arguments in `offers` for which all of the method's preconditions hold."""
         if not self._conditions:
             return offers
         return [each for each in offers if self._accepts(machine, self.keywords(each))]

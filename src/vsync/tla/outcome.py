@@ -1,4 +1,4 @@
-"""Decides whether a test in which no run has failed has passed. It must have checked the code, in each action."""
+"""Decides whether a test without a failing run has passed. It must have checked the code, and taken each action."""
 
 import warnings
 from collections import Counter
@@ -19,11 +19,11 @@ _NOTHING_ENABLED: Final = "the specification was at its end, or allowed only act
 
 @frozen(kw_only=True)
 class Obstacles:
-    """What has held a run back at its end.
+    """What prevented a run from taking further actions at its end.
 
     Attributes:
         causes: Why some actions were not offered, as sentences.
-        is_stuck: Whether it could take no further step.
+        is_stuck: Whether the run could take no further step.
         is_unsure: Whether the specification could be in several states.
     """
 
@@ -36,8 +36,8 @@ class Outcome:
     """What the runs of one test have done.
 
     Attributes:
-        passed: How many have passed.
-        dropped: How many `assume` or a filter has dropped.
+        passed: How many runs have passed.
+        dropped: How many runs `assume` or a filter has dropped.
     """
 
     def __init__(self, specification: Specification, untested: Iterable[str], *, compares: bool) -> None:

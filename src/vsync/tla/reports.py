@@ -1,9 +1,8 @@
-"""Shrinks a failing run, confirms it in a fresh JVM, and adds the program that repeats it to its error.
+"""Shrinks a failing run, confirms it in a fresh JVM, and adds to its error a program that repeats the run.
 
-Hypothesis shrinks the arguments of the machine's own rules. It is slow to shorten a run, though, since a choice means
-another step once an earlier one is gone. So the calls of a failing run are left out one by one, as for a
-`NodesMachine`. A pause of the loop is a call of its own, so the overlaps that a failure does not need are left out
-in the same way.
+Hypothesis shrinks the arguments of the machine's own rules. But it is slow to shorten a run, because removing one step
+changes the meaning of the later choices. So this module leaves out the calls of a failing run one by one, as for a
+`NodesMachine`. A pause of the event loop counts as a call, so unnecessary overlaps between steps are removed too.
 """
 
 from __future__ import annotations
@@ -95,9 +94,9 @@ class Failure:
     """A run that has failed.
 
     Attributes:
-        example: Its machine, and the steps of the specification.
-        calls: Those that have taken these steps.
-        choices: Those of Hypothesis behind it, or behind the run from which it was shrunk.
+        example: The run's machine, and the steps of the specification.
+        calls: The calls that have taken these steps.
+        choices: The choices of Hypothesis for this run, or for the run from which it was shrunk.
         uses_random: Whether the code has used the module `random`.
     """
 
@@ -109,12 +108,15 @@ class Failure:
 
     @property
     def size(self) -> tuple[int, int]:
-        """By which two failures are compared."""
+        """The number of calls and the length of their text. Of two failures, the smaller one is reported."""
         return len(self.calls), sum(len(str(call)) for call in self.calls)
 
 
 def concluded(found: Failure, settings: hypothesis.settings) -> Failure:
-    """Returns a failure once it is shrunk and confirmed. Its error is Undecided if it has not recurred."""
+    """Shrink a failure, repeat it in a fresh JVM, and return the result.
+
+    If the failure does not recur there, the error of the result is `Undecided`.
+    """
     try:
         shrunk = _shrunk(found) if hypothesis.Phase.shrink in settings.phases else found
         found.example.machine.specification._close()
@@ -155,7 +157,7 @@ def error_of(failure: Failure, settings: hypothesis.settings) -> BaseException:
 
 
 def is_failure(error: BaseException) -> bool:
-    """Whether it is a failure of the run, and not Hypothesis's way to drop the run."""
+    """Return whether an exception means that the run has failed, rather than that Hypothesis drops the run."""
     return isinstance(error, kinds()) and not isinstance(error, HypothesisException) and not drops_run(error)
 
 
@@ -168,7 +170,7 @@ def _shrunk(found: Failure) -> Failure:
     initializers = found.example.machine._own_initializers
 
     def is_needed(call: programs.Step) -> bool:
-        """Whether a run without this call would be none of the machine."""
+        """Return whether a call is `Init` or an initializer, which shrinking must not remove."""
         if isinstance(call, ChosenStep):
             return bool(call.rule.action == INIT)
         return call.rule.function.__name__ in initializers
@@ -213,7 +215,7 @@ def _repeated(found: Failure, calls: Sequence[programs.Step], *, explains: bool)
 
 
 def _still_offered(calls: Sequence[programs.Step], example: Example) -> Iterator[programs.Step]:
-    """Yields the calls as they are made, except the steps that are disabled or declined by then."""
+    """Yield the calls one at a time, and skip each step that is not possible once the earlier calls have been made."""
     for call in calls:
         choice: Any = call.rule
         if not isinstance(call, ChosenStep) or (choice.action == INIT and example.run is None):

@@ -1,4 +1,4 @@
-"""A model in a JVM, with the answers that it has given."""
+"""Runs TLC's evaluator for one specification in a JVM, and caches its answers."""
 
 from __future__ import annotations
 
@@ -43,12 +43,13 @@ class _Answer(NamedTuple):
 
 
 class Session:
-    """One JVM with a model, and its answers so far. Most steps recur, in other examples and while one is shrunk.
+    """One JVM that has loaded a specification, with a cache of its answers.
 
-    Threads take turns in asking it.
+    The cache pays off because most steps recur, in other runs and during shrinking. Only one thread at a time can query
+    the JVM.
 
     Attributes:
-        runs: Those whose states must not be forgotten, and for which the JVM must stay.
+        runs: The runs that are still in use. Their states must not be forgotten, and the JVM must not be closed.
     """
 
     def __init__(self, module: Path, source: ModelSource, relation: str, unrecorded: tuple[str, ...]) -> None:
@@ -124,9 +125,9 @@ class Session:
 
 
 def _key(question: tuple[Any, ...]) -> bytes:
-    """Returns a question as bytes, which take a fifteenth of the memory of its values, and are quick to compare.
+    """Return the cache key for a query. As bytes, it takes a fifteenth of the memory, and is quick to compare.
 
-    Equal questions may get different bytes, if a set was filled in another order. That only costs an evaluation.
+    Equal queries may get different keys, if a set was filled in another order. That only costs an evaluation.
     """
     key = io.BytesIO()
     pickler = pickle.Pickler(key)

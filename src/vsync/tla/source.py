@@ -24,7 +24,11 @@ _FIELD: Final = re.compile(r"[\[,]\s*(\w+)\s*(?:\|->|:(?![>:=]))|(?<!\.)\.(\w+)"
 
 
 def read_source(module: Path, config: Path | None, given: Named) -> tuple[ModelSource, str]:
-    """Reads the files. Returns the model, and the name of its relation unless a SPECIFICATION has that."""
+    """Read a TLA+ module and its configuration. Return the model and the name of its next-state relation.
+
+    The name is empty if the configuration has a SPECIFICATION, which contains the relation. `given` has the constants
+    that the test sets.
+    """
     if not module.is_file():
         raise InputError(f"{module}: no such file: name a .tla file, as with Path(__file__).with_name(...)")
     sources, library = Sources.beside(module), module_folders()
@@ -57,10 +61,10 @@ def _configuration(module: Path, config: Path | None) -> Configuration:
 
 
 def _used_sections(configuration: Configuration) -> tuple[dict[str, tuple[str, ...]], str]:
-    """Returns the sections that TLC gets, and the name of the relation unless a SPECIFICATION has that.
+    """Return the sections of the configuration that TLC gets, and the name of the next-state relation.
 
-    A SYMMETRY or a VIEW would give different states one fingerprint. Constraints only say how far the invariants are
-    checked.
+    The name is empty if the configuration has a SPECIFICATION. SYMMETRY and VIEW are left out, because they would give
+    different states the same fingerprint. Constraints only limit where the invariants are checked.
     """
     given = configuration.sections
     checks = ("INVARIANTS", "CONSTRAINTS", "ACTION_CONSTRAINTS") if "INVARIANTS" in given else ()

@@ -96,7 +96,11 @@ class Run:
     """The states in which the specification can be after the steps so far. Get one from ``Specification.start``."""
 
     def __init__(self, session: Session, chosen: Named = (), *, explains: bool = True) -> None:
-        """Begins in the initial states with the `chosen` values. An explanation takes longer than many steps."""
+        """Begin in the initial states that have the values in `chosen`.
+
+        Without `explains`, a failure is not explained. That saves time, since an explanation takes longer than many
+        steps.
+        """
         __tracebackhide__ = True
         self._session, self._explains = session, explains
         self._latest: tuple[str, Named] | None = None
@@ -166,9 +170,10 @@ class Run:
         self._uncounted.append(step)
 
     def _compare(self, variables: Named, waiting: Callable[[], list[str]] = list) -> None:
-        """Keeps the states that have these values, and counts the steps that lead to those.
+        """Compare the code's variables with the specification's, and keep only the possible states that match.
 
-        For the advice in a failure, `waiting` returns the names of the async methods that have not ended.
+        The steps that lead to those states are counted. If no state matches, this raises an `AssertionError`. For the
+        advice in that error, `waiting` returns the names of the async methods that have not ended.
         """
         __tracebackhide__ = True
         matching = self._session.stepper("the variables").matching(self._states, variables)
@@ -215,7 +220,7 @@ def names_in(names: Iterable[str]) -> tuple[str, ...]:
 
 
 def _with_earlier(states: set[State], steps: Iterable[tuple[State, State]]) -> set[State]:
-    """Returns these states, and all from which some of the steps lead to one of them."""
+    """Return `states` together with every state from which a sequence of `steps` leads to one of them."""
     earlier = defaultdict(list)
     for before, after in steps:
         earlier[after].append(before)

@@ -191,7 +191,10 @@ def _field_names(kind: Any) -> tuple[str, ...] | None:
 
 
 def _alternatives(value: Any, kinds: Iterable[Any]) -> list[Any]:
-    """Returns the value as each of the types that it fits; if some of them lose nothing of it, only as those."""
+    """Return the value converted to each of the types in `kinds` that it fits.
+
+    If some conversions lose no information, only those are returned.
+    """
     fitting = []
     for kind in kinds:
         with suppress(*_MISFIT):

@@ -1,7 +1,7 @@
-"""The rows of `vsync inspect` as lines and as JSON.
+"""Formats the rows that `vsync inspect` reads from a service, as lines of text and as JSON.
 
-Whatever an application has named or stored is written as a Python literal, unless it is one printable word. That
-escapes line breaks and control characters, so a row is always one line, and cannot pose as another.
+Any name or value that comes from an application is written as a Python literal, unless it is one printable word. A
+literal escapes line breaks and control characters, so a row is always one line, and cannot pose as another row.
 """
 
 import base64
@@ -25,7 +25,7 @@ def service_line(row: Row) -> str:
 
 
 def service_lines(name: str, is_logged: bool, members: list[Row]) -> list[str]:
-    """Return what precedes the tools of a service."""
+    """Return the heading of a service: its name, whether it is logged, and a line for each member."""
     return [f"{_word(name)}, {'logged' if is_logged else 'not logged'}", *(f"member {_who(x)}" for x in members)]
 
 
@@ -38,7 +38,7 @@ def tool_line(row: Row) -> str:
 
 
 def key_line(row: Row) -> str:
-    """Return a key with its value, and what ends it."""
+    """Return the line for a key: its value, and its posting id, time to live and owner if it has them."""
     remarks = [f"posting {_word(row['posting'])}"] if row.get("posting") else []
     remarks += [f"ttl {row['ttl']:g} s"] if row.get("ttl") else []
     remarks += [f"owned by {_who(row['holder'])}"] if row.get("holder") else []
@@ -52,7 +52,7 @@ def change_line(row: Row) -> str:
 
 
 def queue_lines(counts: Row) -> list[str]:
-    """Return the counts of a queue, and if jobs wait, why."""
+    """Return a line with the job counts of a queue. If jobs are waiting, a second line says why."""
     if not counts["waiting"]:
         return [_counts(counts)]
     cause = "all workers are busy with the taken ones" if counts["taken"] else "no worker asks for one"
@@ -60,7 +60,7 @@ def queue_lines(counts: Row) -> list[str]:
 
 
 def blocker_line(row: Row) -> str:
-    """Return the holder of a lock that the process of a worker awaits."""
+    """Return a line that says who holds a lock for which a queue worker's process is waiting."""
     return f"A worker's process awaits {lock_line(row)}"
 
 
@@ -80,7 +80,7 @@ def job_line(row: Row) -> str:
 
 
 def lock_line(row: Row) -> str:
-    """Return one who holds or awaits a lock."""
+    """Return the line for one process that holds a lock or waits for it."""
     state = "awaited" if row["state"] == "waiting" else row["state"]
     if "store" in row:
         return f"{_word(row['name'])} in {_word(row['store'])}: {state} for a {row['mode']} by {_who(row['holder'])}"
@@ -99,7 +99,7 @@ def as_json(row: Row) -> Row:
 
 
 def _plain(value: object) -> object:
-    """Return a value in which all that JSON lacks has become a string."""
+    """Convert a value for JSON. Any part that JSON cannot represent, such as bytes, becomes a string."""
     match value:
         case None | str() | int():
             return value

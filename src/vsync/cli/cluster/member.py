@@ -67,7 +67,7 @@ _EMPTY: Final = "Creating a new, empty cluster."
 
 
 class _Admin(Admin):
-    """Keeps its warning for the terminal, in place of logging it."""
+    """An `Admin` that stores its warning in `warning` instead of logging it, so that the command can print it."""
 
     warning = ""
 
@@ -75,7 +75,7 @@ class _Admin(Admin):
         self.warning = f"Keep the data directory of the removed node {removed}: {reason}. {remedy}"
 
     async def checked_nodes(self) -> list[NodeInfo]:
-        """List the nodes, and find out whether they can do without those that were removed earlier."""
+        """Return the nodes of the cluster, and set `warning` if the directories of removed nodes are still needed."""
         answer = await self._first_answer()
         nodes, asked, is_ready = described(answer), self._contacts[0], bool(answer.running)
         if is_ready and has_only_grown(answer.nodes):

@@ -203,9 +203,10 @@ def _validation(spec_directory: Path | None, folder: Path) -> "Validation | None
 def _search(
     arguments: argparse.Namespace, settings: Settings, folder: Path, began: float, validation: "Validation | None"
 ) -> tuple[Report, str]:
-    """Test the program, and return the report with the words for how many of the planned runs were made.
+    """Test the program. Return the report, and a phrase that says how many of the planned runs were made.
 
-    After a signal, a failing run is still a verdict; without one, the signal ends the command.
+    If a signal interrupts the search after a run has failed, the failure is still reported. If no run has failed, the
+    signal ends the command.
     """
     test = ProgramTest(
         arguments.program,

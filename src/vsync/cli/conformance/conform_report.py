@@ -1,4 +1,4 @@
-"""The result of `vsync conform` for people, as JSON and as JUnit XML."""
+"""Presents the result of `vsync conform` as text, as JSON and as JUnit XML."""
 
 import re
 import textwrap
@@ -38,7 +38,10 @@ _LABEL = re.compile(r"( +(\w+  +)?)?")
 
 
 def show_report(report: Report, tried: str, terminal: Terminal, validation: "Validation | None" = None) -> None:
-    """Print the verdict; then the failing run, or what was exercised and what it cost. An early end adds `tried`."""
+    """Print the verdict, followed by the failing run, or else by what the runs exercised and what they cost.
+
+    `tried` says how many runs were made. It is printed if the search ended early without a failure.
+    """
     level = f"Level {report.settings.level} ({ALL_LEVELS[report.settings.level]})"
     if report.failed and report.failed.rejected_line and validation:
         terminal.show(Text(f"{level}: failed within {counted(report.runs + report.aimed_runs, 'run')}.", "bold red"))
@@ -125,7 +128,10 @@ def show_failure(result: RunResult, terminal: Terminal) -> None:
 
 
 def _step_number(result: RunResult) -> int:
-    """Return how many inputs there were up to the failure. In real time, a node also acts without one."""
+    """Return the number of the step at which the run failed, counting only the steps that had an input.
+
+    In real time, a node also acts without an input.
+    """
     assert result.failure is not None
     return sum(bool(each.line) for each in result.steps[: result.failure.step + 1])
 
@@ -250,7 +256,10 @@ def _outcomes(kind: str, counts: Mapping[str, int]) -> str:
 
 
 def _never_successful(report: Report) -> Iterator[str]:
-    """A node may refuse any request, so an adapter that refuses all of one kind passes without being tested."""
+    """Yield a warning for each kind of request that never succeeded.
+
+    A node may refuse any request. So an adapter that refuses all requests of one kind would pass without being tested.
+    """
     for kind, counts in report.requests.items():
         if "ok" not in counts:
             reason = f' The last reason was "{report.refusals[kind]}".' if kind in report.refusals else ""

@@ -1,11 +1,11 @@
-"""`vsync replay --step` for a run of `vsync conform`: its steps, with the content of their packets.
+"""Describes the steps of a run of `vsync conform` for `vsync replay --step`, with the content of their packets.
 
-The steps have the numbers that the report and the page give them. A step's input and packets are shown if the step
-matters for the failure. If that is a violation, those are the steps in the causal past of the events that violate the
-guarantee: for a wrong decision of Paxos, the promises and accepts that have led to it. Otherwise, as for a lack of
-progress, any step may matter.
+The steps have the same numbers as in the report and on the page. A step's input and packets are shown only if the step
+matters for the failure. If a guarantee is violated, the steps that matter are those in the causal past of the violating
+events. For a wrong decision of Paxos, these are the promises and accepts that led to the decision. For any other
+failure, such as a lack of progress, every step may matter.
 
-A step that is shown has all that its node has sent. What became of a packet on its way is in parentheses, as in:
+A step that is shown lists all packets that its node sent. What the network did to a packet is in parentheses:
 
     n1 sends to n2 (duplicated by the network) and n3 (lost by the network): {"type": "data"}
 """
@@ -25,7 +25,10 @@ from vsync.traces.format import Crashed
 
 
 def told_steps(model: Model, *, is_real_time: bool) -> Iterator[ToldStep]:
-    """Yield the steps of a run. In real time, it is not recorded when a packet was sent, so delays are not told."""
+    """Yield each step of a run, described in sentences.
+
+    A run in real time does not record when a packet was sent, so the sentences then leave out delays.
+    """
     sent_in = {packet: step.number for step in model.steps for packet in _packets_sent(step.items)}
     for step, nodes in zip(model.steps, _nodes_that_matter(model), strict=True):
         items = [item for item in step.items if process_of(item) in nodes or not _is_of_the_protocol(item)]
@@ -51,7 +54,10 @@ def _packets_sent(items: Sequence[Item]) -> list[Transmission]:
 
 
 def _nodes_that_matter(model: Model) -> list[frozenset[str]]:
-    """Return for each step the nodes on which a marked event depends from there on; all, if nothing is marked."""
+    """Return, for each step, the nodes whose actions from that step on lead to an event of the violation.
+
+    The violation's events are those in `model.marks`. If there are none, every node matters in every step.
+    """
     nodes = frozenset[str]() if model.marks else frozenset(model.seats)
     arrived = set[Packet]()  # at a node that matters
     backwards = []
@@ -64,7 +70,7 @@ def _nodes_that_matter(model: Model) -> list[frozenset[str]]:
 
 
 def _causes_in(step: Step, model: Model, arrived: set[Packet]) -> set[str]:
-    """Return the nodes that have a marked event in a step, or send one of the packets."""
+    """Return the nodes that, in this step, have an event of the violation or send one of the packets in `arrived`."""
     senders = {packet.source for packet in _packets_sent(step.items) if packet in arrived}
     return senders | {event.process for event in step.events if event.line in model.marks}
 
@@ -102,7 +108,7 @@ def _sent(items: Sequence[Item], *, is_real_time: bool) -> Iterator[Told]:
 
 
 def _fates_of(packet: Transmission, crashing: set[str], duplicated: set[str], *, is_real_time: bool) -> list[str]:
-    """Return what has happened to a packet without its sender's doing."""
+    """Return a phrase for each thing that happened to a packet on its way, such as a loss or a delay."""
     if packet.due_ms is None:  # the steps do not say whether a crash has kept it from leaving
         return ["lost by the network or in the crash" if packet.source in crashing else "lost by the network"]
     fates = []

@@ -1,11 +1,12 @@
-"""`vsync replay` for the saved runs of `vsync conform`. Only the program that the user names is started.
+"""Implements `vsync replay` for the saved runs of `vsync conform`. Only the program that the user names is started.
 
-The moves of a run name nodes and times, so they hit their bug only if the same nodes win the same elections. One more
-random number in the program can change that, and the run then passes although the bug is still there. So before a saved
-failure counts as fixed, its moves are also made with other seeds for the nodes.
+The moves of a run name particular nodes and times, so they reach their bug only if the same nodes win the same
+elections. One more random number in the program can change the winners, and the run then passes although the bug is
+still there. So before a saved failure counts as fixed, its moves are also replayed with other seeds for the nodes.
 
-A run that a trace module has rejected fails again if the program takes the same steps, up to the rejected one. Whether
-other steps are allowed, only that module can say, and a trace never names code to run.
+A run may also have failed because a trace module (the user's TLA+ module for validating steps) rejected one of its
+steps. Such a run fails again if the program takes the same steps, up to the rejected one. If the program takes other
+steps, the replay cannot check them. That would need the module, and a trace never names code to run.
 """
 
 import contextlib

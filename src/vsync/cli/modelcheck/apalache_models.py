@@ -125,7 +125,11 @@ def all_models(path: Path, sources: Sources | None = None) -> tuple[SymbolicMode
 
 
 def _to_list(path: Path, sources: Sources) -> tuple[SymbolicModel, ...]:
-    """Return the same models as `all_models`, but quickly if their list is stored. They may then lack their input."""
+    """Return the same models as `all_models`, for listing them.
+
+    If a list of the proofs' models is stored, this reads that list, which is quicker. Those models may then lack the
+    input that Apalache needs.
+    """
     proofs = listed_models(path)
     return all_models(path, sources) if proofs is None else (*proofs, *load_symbolic_models(path, sources))
 

@@ -15,7 +15,10 @@ NAMES_MAX = 3
 
 
 def of_module(path: Path) -> str:
-    """Return how to check a module; nothing unless it is in a copy of the specification, and a model reads it."""
+    """Return advice on which models check the TLA+ module at `path`, with the commands that run them.
+
+    The result is empty if the module is not in a copy of the specification, or if no model reads it.
+    """
     copy = Sources.beside(path).copy if path.suffix == ".tla" and path.is_file() else None
     if copy is None:
         return ""
@@ -55,7 +58,7 @@ def of_namesake(path: Path) -> str:
 
 
 def _has_file(model: Model) -> bool:
-    """Whether its configuration is a file, and not generated from a table."""
+    """Return whether the model has a `.cfg` file, rather than a configuration generated from `models.toml`."""
     return model.configured_in.suffix == ".cfg"
 
 

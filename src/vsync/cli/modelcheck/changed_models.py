@@ -1,8 +1,9 @@
 """`vsync models MCFlushAnySize --constant N=7`: checks a stored model with other constants, or other random runs.
 
-What its table expects is true of the stored model only. So the changed model counts as the user's own, as a `.cfg`
-file does: it holds or is violated, even if it has a planted bug. Its pinned counts, its premises and the cases under
-`reaches` give only notes, and nothing is recorded. What no option changes stays as in its table.
+The expected result in `models.toml` is true only of the unchanged model. So the changed model is treated like a user's
+own `.cfg` file: it simply holds or is violated, even if it has a planted bug. Its recorded counts, its premises and the
+cases under `reaches` give only notes, and no result is recorded. Any setting that no option changes is taken from
+`models.toml`.
 """
 
 import argparse
@@ -101,7 +102,10 @@ def _on_counts(stored: Model, tlc: TlcResult) -> Iterator[str]:
 
 
 def _on_cases(result: ModelResult, tlc: TlcResult) -> Iterator[str]:
-    """Yield what a model that holds has not reached, although its table claims it."""
+    """Yield a note for each premise or case that `models.toml` expects the model to reach, and that it missed.
+
+    A last note names the premises that were not looked for.
+    """
     model = result.model
     for premise in result.missed:
         if premise.guarantees:

@@ -1,4 +1,4 @@
-"""Counterexamples of models: prints the story of one, and writes all into a directory, as text and as traces."""
+"""Prints the counterexample of a model step by step, and writes counterexamples to a directory as text and traces."""
 
 from __future__ import annotations
 

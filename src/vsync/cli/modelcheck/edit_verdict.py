@@ -1,6 +1,7 @@
-"""Answers whether an edit of the specification is refuted, for the last line of `vsync models` and `vsync verify`.
+"""Decides whether the results refute an edit of the specification, for the last line of `models` and `verify`.
 
-A correct edit gives unexpected results too: it changes the number of states, and the code has yet to follow it.
+An edit is *refuted* if it makes a model fail that should hold. Other unexpected results do not show a mistake: a
+correct edit may also change the number of states, and the code may not have been adapted to it yet.
 """
 
 from collections.abc import Collection, Sequence
@@ -10,7 +11,7 @@ from vsync.modelcheck.catalog.verdicts import verdict_of
 
 
 def refutation(results: Sequence[ModelResult]) -> str:
-    """Return a clause on the first model that should hold and is violated; nothing if there is none."""
+    """Return a clause that names the first model that should hold but is violated, or "" if there is none."""
     violated = [result for result in results if result.refutes]
     if not violated:
         return ""
@@ -20,10 +21,11 @@ def refutation(results: Sequence[ModelResult]) -> str:
 
 
 def sentence(results: Sequence[ModelResult], *, rejected: int = 0, not_compared: Collection[str] = ()) -> str:
-    """Return the verdict on an edit; nothing if a model has no verdict, and none has refuted the edit.
+    """Return a sentence that says whether the results refute an edit of the specification.
 
-    TLC has `rejected` so many runs of the code. No run has used the modules `not_compared`, so the code may differ
-    from them unnoticed.
+    The result is empty if that is still open: no model has refuted the edit, but some model has no verdict. `rejected`
+    is the number of runs of the code that TLC has rejected. `not_compared` names the modules with which no run was
+    compared, so the code may differ from them unnoticed.
     """
     if refuted := refutation(results):
         return f"{refuted}."

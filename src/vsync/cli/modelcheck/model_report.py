@@ -71,7 +71,10 @@ def of_single(result: ModelResult) -> Iterator[Text | Hanging]:
 
 
 def new_counts(results: Sequence[ModelResult]) -> str:
-    """Return the one place in a report that tells of changed counts; nothing if there are none."""
+    """Return a paragraph that names the models whose recorded counts have changed, or "" if there are none.
+
+    No other part of the report mentions those changes.
+    """
     changed = [result for result in results if result.has_new_counts]
     if not changed:
         return ""
@@ -105,7 +108,10 @@ def held_beside_undecided(results: Sequence[ModelResult]) -> Iterator[Text]:
 
 
 def style_of(result: ModelResult) -> str:
-    """Return the style for a verdict. A model that holds only because little happens in it gets a warning's."""
+    """Return the text style for a model's verdict.
+
+    A model that holds is yellow instead of green if it never reaches some case, has a warning, or is not as expected.
+    """
     if not _holds(result):
         return "" if result.as_expected and result.model.verdict == "violated" else "bold red"
     return "yellow" if result.never_reached or result.warnings or result.is_wrong else "green"
@@ -117,7 +123,10 @@ def in_a_line(result: ModelResult) -> str:
 
 
 def unclaimed(model: Model) -> Iterator[Text]:
-    """Yield which guarantees a model is no evidence for, and why."""
+    """Yield a line about the premises that the model is not known to reach, if there are any.
+
+    The model is no evidence for the guarantees that have these premises, so the line names those too.
+    """
     if parts := [f"{name} (for {', '.join(guarantees)})" for name, guarantees in model.unclaimed.items()]:
         yield Text(f"Premises that it is not known to reach: {'; '.join(parts)}", style="dim")
 
@@ -149,7 +158,11 @@ def _checked_by(results: Sequence[ModelResult]) -> Iterator[Text]:
 
 
 def on_deadlocks(results: Sequence[ModelResult]) -> Iterator[Text]:
-    """Yield how to allow the deadlocks that were found, and which models lack that check without having said so."""
+    """Yield advice on TLC's deadlock check for the user's own models.
+
+    If a model has deadlocked, the advice says how to allow that. If the check was off without the user asking for that,
+    the advice says how to turn it on.
+    """
     stuck = [result.model for result in results if result.refutes and result.tlc and result.tlc.violated == DEADLOCK]
     if stuck := own_among(stuck):
         in_table = ", or `deadlock = false` in its table" if any(model.listed_in for model in stuck) else ""
@@ -271,7 +284,7 @@ def _of_model(result: ModelResult) -> Text:
 
 
 def _phrases(model: Model) -> tuple[str, str]:
-    """Return the words for one model, and for several, that have given the result that this one expects."""
+    """Return the singular and the plural phrase for models that have given the result which `model` expects."""
     if model.verdict == "violated":
         return _FOUND.get(model.kind, _VIOLATED)
     return _HOLDS if formulas_of(model) or model.reaches else _NO_FORMULA

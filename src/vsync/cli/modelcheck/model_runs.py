@@ -1,4 +1,7 @@
-"""Runs the models that `vsync models` and `vsync verify` have selected: here or on a cluster, afresh or resumed."""
+"""Runs the models that `vsync models` and `vsync verify` have selected, on this host or on a Dask cluster.
+
+A long check saves each result, so that `--resume` can continue it later.
+"""
 
 import argparse
 from collections.abc import Callable, Sequence
@@ -118,7 +121,7 @@ class Resumable:
 
     @property
     def has_found(self) -> bool:
-        """Whether a model has had another verdict than the expected one. That stands, even after Ctrl-C."""
+        """Whether any model has given an unexpected result so far. That failure is reported even after Ctrl-C."""
         return any(result.has_verdict and result.is_wrong for result in self.results)
 
 

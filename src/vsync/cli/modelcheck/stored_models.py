@@ -85,7 +85,11 @@ def _selected(known: Sequence[Model], selection: Selection, arguments: argparse.
 
 
 def _changed(path: Path, models: Sequence[Model], arguments: argparse.Namespace, terminal: Terminal) -> Sequence[Model]:
-    """Return the models that have changed. A check also looks at what the digests of the others do not cover."""
+    """Return the models that have changed since their results were recorded.
+
+    Changes are detected by digests, which do not cover everything. So unless the models are only listed or exported,
+    this also inspects the unchanged models, and prints any warnings.
+    """
     changed = CheckedModels(path, models, module_folders()).changed()
     if not arguments.list and not arguments.export:
         names = {model.name for model in changed}
@@ -197,7 +201,10 @@ def _with_affected(
     arguments: argparse.Namespace,
     terminal: Terminal,
 ) -> Outcome:
-    """End with what an edit still needs. The exit code is only about the models that were asked for."""
+    """Print which models an edit affects but this command has not run, and add them to the outcome's JSON fields.
+
+    The exit code does not change, since it concerns only the models that were asked for.
+    """
     left = model_runs.what_is_left(affected, results, arguments)
     left = left or model_runs.what_is_deferred(deferred, results, arguments)
     if left:
@@ -215,7 +222,10 @@ def _with_unread(
     *,
     has_stopped: bool = False,
 ) -> Outcome:
-    """Name the author's files that were not read. A whole directory does not hold if one was meant for TLC."""
+    """Print which of the author's files no model has read, and add them to the outcome's JSON fields.
+
+    If a whole directory was checked and such a file was meant for TLC, a success becomes "not checked".
+    """
     directory = arguments.spec_directory
     sentences = [] if arguments.name else [*unread_files.unlisted(directory, known)]
     if arguments.changed:

@@ -1,4 +1,7 @@
-"""What `vsync models` and `vsync verify` say about the author's files that they have not read."""
+"""Warns of the files that the author of a specification has added or edited, but that a check has not read.
+
+`vsync models` and `vsync verify` print these warnings.
+"""
 
 import os
 from collections.abc import Collection, Iterator, Sequence
@@ -66,7 +69,10 @@ def unused(directory: Path | None, known: Sequence[Model]) -> Iterator[str]:
 
 
 def without_reader(directory: Path | None, known: Sequence[Model]) -> Iterator[str]:
-    """Like `unread`, for a check in which each model has either run or is unchanged since it has."""
+    """Yield a sentence for each edited module that no model reads at all.
+
+    This replaces `unread` for `--changed`, where each model has either run now or is unchanged since its last run.
+    """
     edits = unread_edits(directory, ()) if directory else []
     return unread(directory, known, smallest_readers(edits, known))
 

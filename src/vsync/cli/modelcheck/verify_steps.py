@@ -1,8 +1,8 @@
 """The part of `vsync verify` in which TLC compares the steps of fixed runs with the specification.
 
-The runs take each action of the protocols (`tests/models/runs/fixed_runs`). They are made first, under a time limit,
-since the code may hang. TLC then replays all of them in one JVM. What the report calls not compared follows from the
-runs that TLC has accepted.
+The *fixed runs* (`tests/models/runs/fixed_runs`) together take each action of the protocols. They are made first, under
+a time limit, since the code may hang. TLC then replays all of them in one JVM. The report lists as "not compared"
+whatever is missing from the runs that TLC has accepted.
 """
 
 import json
@@ -238,7 +238,10 @@ def _compared_actions(traces: Sequence[Sequence[Line]], results: Sequence[Protoc
 
 
 def _untaken(compared: Collection[str]) -> Iterator[str]:
-    """Yield a sentence for each action that the runs should take. TLC accepts code that omits a step."""
+    """Yield a sentence for each protocol action that no fixed run has taken, unless `coverage.toml` excuses it.
+
+    TLC alone would not notice, because it accepts code that omits a step.
+    """
     for name in sorted(protocol_actions().difference(compared, _excuses())):
         yield f"no fixed run takes {name}: check the calls of {ACTIONS[name]}, or add a run to {FIXED_RUNS}"
 

@@ -1,7 +1,7 @@
-"""The part of `vsync verify` that tries the uses besides model checking: conformance tests, traces and lessons.
+"""The part of `vsync verify` that tries vsync's other *uses*: conformance tests, trace checking and lessons.
 
-Each use must accept what is right, and find what is wrong on purpose. The checks are independent, so they share the
-cores. None of them reads the specification.
+Each use must accept correct input, and find the mistake in input that is wrong on purpose. The checks are independent,
+so they run in parallel. None of them reads the specification.
 """
 
 import os

@@ -1,4 +1,7 @@
-"""A campaign whose samples TLC checks, as `vsync verify` and `vsync dev campaign` run and report it."""
+"""Runs and reports a campaign, which is a simulated run for each of many seeds. TLC checks a sample of the runs.
+
+`vsync verify` and `vsync dev campaign` both use this.
+"""
 
 import argparse
 import tempfile
@@ -170,7 +173,7 @@ def problems(campaign: Campaign, spec_directory: Path | None = None) -> Iterator
 
 
 def rejections(campaign: Campaign, spec_directory: Path | None = None) -> Iterator[str]:
-    """Yield those of the `problems` in which TLC rejects a run; the first with its report."""
+    """Yield a sentence for each sampled run that TLC rejects. Only the first is followed by TLC's full report."""
     where = ("--spec-directory", spec_directory) if spec_directory else ()
     results = {sample.seed: result for sample, result in campaign.checked}
     for place, (sample, sentence) in enumerate(campaign.disagreements):

@@ -1,4 +1,4 @@
-"""Says whose a journal is, and what it has."""
+"""Summarizes a journal (the recorded inputs of an application): which node wrote it, when, and how it ends."""
 
 import re
 from collections.abc import Iterator
@@ -25,7 +25,7 @@ _PICKLED_MAIN: Final = re.compile(rb"\x8c\x08__main__|c__main__\n")
 
 @attrs.frozen(kw_only=True)
 class Contents:
-    """Whose a journal is, and what it has.
+    """A summary of one journal: the node that wrote it, the groups that it joined, and how it ends.
 
     Attributes:
         began: The Unix time at which the node was opened; in a simulation the virtual time; None in an old journal.
@@ -49,11 +49,13 @@ class Contents:
     is_of_script: bool
 
     def time_of(self, seconds: float) -> str:
-        """Return a time of this journal such that it can be compared with those of other nodes."""
+        """Format a time, given in seconds since this journal began, so that it can be compared with other nodes'
+        times.
+        """
         return time_text(self.opened, seconds)
 
     def heading(self) -> Iterator[Text]:
-        """Yield two lines that tell this journal from the others."""
+        """Yield the two lines that introduce this journal: its file and node, and when and how long it ran."""
         node = f"{node_name(self.node)} ({self.address})" if self.node else f"the node at {self.address}"
         yield Text.assemble((str(self.path), "bold"), f": {node}")
         if self.began is None:

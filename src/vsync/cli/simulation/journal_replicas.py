@@ -80,7 +80,10 @@ class ReplayedReplicas:
         return [Text("The replicas agree in this replay.", "green")]
 
     def _difference(self) -> ReplicasDiffer | None:
-        """Return the difference of the report if it is still there, so that the steps are the same; or else any."""
+        """Return the error for two replicas that differ in the replay, or None if there is none.
+
+        The difference that the saved failure reports is preferred, so that the output refers to the same steps.
+        """
         errors = []
         for error in chain(self._comparison.differences(), self._found):
             if summary_of(error) == self._failure.error:

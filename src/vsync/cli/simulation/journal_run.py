@@ -40,7 +40,7 @@ def step_as_json(step: ToldStep) -> dict[str, Any]:
 
 
 def is_selected(step: ToldStep, only: list[str] | None) -> bool:
-    """Return whether a step has the words of `--only`. A fault always has."""
+    """Return whether `--only` lets this step be shown. A fault is always shown."""
     return not step.events or not next(narrowed([step], only)).is_hidden
 
 
@@ -184,7 +184,10 @@ class JournalRun(Observer):
 
     @contextlib.contextmanager
     def _printing(self) -> Iterator[None]:
-        """Print from inside the application, which must not get the error of a closed pipe as that of its call."""
+        """Enclose output that is printed from inside the replayed application, and stop the replay if the output fails.
+
+        Otherwise the application would get the error of a closed pipe as if its own call had failed.
+        """
         try:
             yield
         except OSError as error:
@@ -313,7 +316,11 @@ class JournalRun(Observer):
         return "exact"
 
     def _doubt_about(self, failure: BaseException | None, saved: Failure | None) -> str | None:
-        """Say what went wrong, if only the release that wrote the journal can tell whether the code is to blame."""
+        """Return why a failed or differing replay has no verdict, or None if it has one.
+
+        If another release of vsync wrote the journal, that release may be the cause of a difference or of a new error.
+        Only a replay with that release can show whether the application is to blame.
+        """
         replay = self._replay
         if not replay.other_release:
             return None
@@ -368,7 +375,7 @@ def _frames_with_variables(frames: list[FrameType]) -> Iterator[Text]:
 
 
 def _is_replica(value: object) -> bool:
-    """Whether it is an object of the application that can be the state of a group, or the data of an item."""
+    """Return whether a value looks like replicated data: an object whose `save` or `update` is application code."""
     methods = (getattr(type(value), name, None) for name in ("save", "update"))
     files = [each.__code__.co_filename for each in methods if isinstance(each, FunctionType)]
     return any(map(is_application, files)) and hasattr(value, "__dict__")

@@ -1,7 +1,8 @@
-"""Shows the replicas of a replayed application, where `--until` has stopped it.
+"""Shows the replicas of a replayed application at the point where `--until` has stopped it.
 
-The variables of the stopped code do not always lead there: a `Map` has no attribute for its keys, and a handler need
-not see the other items. But each replica is the `state` with which its process has joined a group.
+The replicas cannot always be reached from the variables of the stopped code. For example, a `Map` has no attribute for
+its keys, and a handler need not see the service's other items. So this module notes the `state` that each process
+passes when it joins a group, which is that process's replica.
 """
 
 import contextlib
@@ -96,7 +97,7 @@ def _text_of(data: object) -> str:
 
 
 def _queue_text(queue: QueueData) -> str:
-    """Return the jobs in each place, by their ids."""
+    """Return the ready, delayed, taken and failed jobs of a queue as text, each with its id."""
     places: dict[str, list[Stored]] = {
         "ready": [*queue.ready.values()],
         "delayed": [each.job for each in queue.delayed.values()],
@@ -107,7 +108,7 @@ def _queue_text(queue: QueueData) -> str:
 
 
 def _line_text(semaphores: SemaphoresMachine, name: str, claims: list[Claim]) -> str:
-    """Return who holds a semaphore and who waits for it. The holders are the first in its line."""
+    """Return a sentence that says who holds a semaphore and who waits for it. `claims` lists the holders first."""
     processes = Names(by_node=True).of_all(claim.process for claim in claims)
     held = len([*semaphores.holders(name)])
     waiting = f", and wanted by {listed(processes[held:])}" if processes[held:] else ""

@@ -1,4 +1,7 @@
-"""Stops a replayed application in its own code, for `--until`: it waits for a line or a read, and opens pdb."""
+"""Stops a replayed application in its own code, for `--until`, and opens pdb there.
+
+The application stops either before a given line, or at the first line that gets a given message or view.
+"""
 
 import asyncio
 import bdb
@@ -56,7 +59,10 @@ class LineWatch:
             return on_line if is_named and is_application(file) else None
 
         def on_line(frame: FrameType, event: str, argument: object) -> None:
-            """Returning None leaves the frame's trace function as it is, also if a debugger has just set its own."""
+            """Note each line that runs, and report the watched one.
+
+            Returning None leaves the frame's trace function as it is, even if a debugger has just set its own.
+            """
             if event == "line":
                 self._lines_run.add(frame.f_lineno)
                 if frame.f_lineno == self._line:
@@ -109,7 +115,10 @@ class ReadWatch:
             sys.settrace(self._outer_trace)
 
     def delivered(self, step: ToldStep, *, is_target: bool) -> None:
-        """Note a delivery or a view. Those that are no target count too, since an equal one may follow them."""
+        """Note that a message or a view was delivered, and whether the replay is to stop when the application reads it.
+
+        The other deliveries are noted too, because the target may be a later delivery that looks the same.
+        """
         sent = step.source.message
         self._unread[(sent.sender, body_text(sent.body)) if sent else step.source.view].append((step, is_target))
 
@@ -131,7 +140,10 @@ class ReadWatch:
                 return
 
     def _trace_to_application(self, step: ToldStep) -> None:
-        """The event goes to the task that reads, or to one that it starts for an ``async`` handler."""
+        """Trace the running code, and stop at the first line of the application that gets the event of `step`.
+
+        The event goes to the task that reads the stream, or to a task that this reader starts for an ``async`` handler.
+        """
         reader = asyncio.current_task()
         assert reader is not None
         bystanders = asyncio.all_tasks() - {reader}
@@ -160,7 +172,11 @@ class ReadWatch:
         sys.settrace(on_call)
 
     def _may_handle_events(self, frame: FrameType) -> bool:
-        """The tools also call libraries, and the special or generated methods that build the body of a message."""
+        """Return whether a frame may be the application's code for handling an event.
+
+        Not every frame outside vsync is: the tools also call libraries, and the special or generated methods that build
+        the body of a message.
+        """
         file, name = frame.f_code.co_filename, frame.f_code.co_name
         is_library = "-packages" in file and frame.f_globals.get("__name__", "").partition(".")[0] != self._package
         is_special = file.startswith("<") or (name.startswith("__") and name != "__call__")
@@ -184,12 +200,15 @@ class Debugger(pdb.Pdb):
         self._awaiting: list[FrameType] = []  # the application's frames that wait for the one in which the user steps
 
     def break_at(self, frame: FrameType) -> None:
-        """Open before the line that a frame is about to run, and again whenever it is reached. For a trace function."""
+        """Open the debugger before the frame's next line, and set a breakpoint there.
+
+        Call this from a trace function.
+        """
         self.set_break(frame.f_code.co_filename, frame.f_lineno)
         self.open_at(frame)
 
     def open_at(self, frame: FrameType) -> None:
-        """Open before the line that a frame is about to run. For a trace function."""
+        """Open the debugger before the frame's next line. Call this from a trace function."""
         self.set_trace(frame)
         self.trace_dispatch(frame, "line", None)
 
@@ -206,7 +225,10 @@ class Debugger(pdb.Pdb):
             sys.settrace(self.trace_dispatch)
 
     def get_stack(self, f: FrameType | None, t: Any) -> tuple[list[tuple[FrameType, int]], int]:
-        """The frames of a waiting task do not refer to their callers, so `up` would not find those."""
+        """Return the stack that pdb shows. For a waiting task, build it from the frames given to `open_in_waiting`.
+
+        The frames of a waiting task do not refer to their callers, so pdb's `up` would not find the callers.
+        """
         if not self._waiting:
             return super().get_stack(f, t)
         return [(frame, frame.f_lineno) for frame in reversed(self._waiting)], len(self._waiting) - 1
@@ -242,7 +264,10 @@ class Debugger(pdb.Pdb):
         return frame in self._awaiting or super().stop_here(frame)
 
     def user_exception(self, frame: FrameType, exc_info: Any) -> None:
-        """Each `await` of vsync's code ends with a `StopIteration`, at which `next` would stop."""
+        """Let pdb stop at an exception only in the application's code, and never at `StopIteration`.
+
+        Each `await` of vsync's code ends with a `StopIteration`, at which `next` would otherwise stop.
+        """
         if is_application(frame.f_code.co_filename) and exc_info[0] is not StopIteration:
             super().user_exception(frame, exc_info)
 

@@ -15,7 +15,11 @@ _STEP: Final = re.compile(r"step (\d+)(:.*)?")
 
 
 class JournalTarget(Target):
-    """The words of `--until`. `recorded` yields the numbered steps of all journals, and the faults of their run."""
+    """The point in a journal at which `--until` stops the replay: a time, a step number, or an event with some words.
+
+    `words` is the argument of `--until`. `recorded` returns the numbered steps of all journals, and the faults of their
+    run.
+    """
 
     def __init__(self, words: str, recorded: Callable[[], Iterable[ToldStep]]) -> None:
         super().__init__(words)
@@ -33,11 +37,15 @@ class JournalTarget(Target):
         return not self._is_numbered or (self._step is not None and self._step.source.order[1] == node)
 
     def begin_journal(self, recorded: Iterable[ToldStep]) -> None:
-        """Look ahead. Words that fit a call mean that call, and not the delivery of somebody else's like it."""
+        """Look through a journal's steps before its replay, to see whether the words of `--until` match one of its
+        calls.
+
+        If they do, the replay stops only at a call, and not at the delivery of a similar call by another process.
+        """
         self._is_call = any(step.source.is_call and self.matches(step.sentences[0]) for step in recorded)
 
     def is_at(self, step: ToldStep, seconds: float) -> bool:
-        """Return whether to stop at the next step of the replay, which has this time."""
+        """Return whether the replay should stop at `step`, which happens `seconds` after the journal began."""
         if self._is_numbered:
             is_like = self._step is not None and _look_of(step) == _look_of(self._step)
             self._twins -= is_like
@@ -73,7 +81,11 @@ class JournalTarget(Target):
         return f"no call contains {self.words!r}, nor any event: --step --bodies shows how they are written"
 
     def _find(self, number: int, steps: Iterable[ToldStep]) -> None:
-        """A replay takes one journal after the other, so it has no such numbers. It knows the step by its look."""
+        """Find the step with this number, and count the earlier steps that look the same.
+
+        The numbers run across all journals, but a replay takes one journal after the other, so it does not know them.
+        The replay recognizes the step by its content and by this count instead.
+        """
         looks = Counter[object]()
         for step in steps:
             if step.number == number:

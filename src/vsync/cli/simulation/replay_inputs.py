@@ -1,7 +1,8 @@
-"""Tells the inputs of recordings in the application's terms: groups by name, and requests as the calls that made them.
+"""Describes the recorded inputs of real nodes in the application's terms.
 
-A site also carries what the application never sees: the groups by which tools find each other, their upkeep, and the
-reply of each member to each request. All that is *internal*, and hidden unless the user asks for it.
+Groups are shown by name, and requests as the calls that made them. A site also carries traffic that the application
+never sees: the groups by which tools find each other, the tools' housekeeping, and each member's reply to each request.
+That traffic is *internal*, and is hidden unless the user asks for it.
 """
 
 from __future__ import annotations
@@ -77,7 +78,7 @@ class _Style(NamedTuple):
 
 
 class RecordingTeller:
-    """Tells the inputs of one `ClusterReplay`. Give it each of them, in order."""
+    """Describes the inputs of one `ClusterReplay` in sentences. Pass each input to `tell`, in order."""
 
     def __init__(self, replay: ClusterReplay, actions: ActionFormatter, arguments: argparse.Namespace) -> None:
         self._replay = replay
@@ -197,7 +198,11 @@ class RecordingTeller:
         self._packet_names.known[names[0]] = f"{first} and {len(names) - 1} more" if names[1:] else first
 
     def _told(self, process: object, say: Callable[[_Style], str], **more: Any) -> Told:
-        """Return an event in each style. A search finds it by its words under any options, and by its whole body."""
+        """Return an event with its sentence, and with alternative wordings of that sentence.
+
+        `--only` and `--until` search the alternatives. So they find an event by its whole body, or by the words that
+        any other options would show.
+        """
         styles = [_Style(self._groups, self._with_bodies, CHARACTERS_MAX), _Style(self._groups, True)]
         if self._is_searched:
             spellings = product((self._by_name, self._by_address), (False, True))
@@ -205,7 +210,10 @@ class RecordingTeller:
         return Told(say(self._shown), self._names.of(process), tuple(map(say, styles)), **more)
 
     def _of_site(self, site: Address, does: Callable[[Names], str], wording: str, **more: Any) -> Told:
-        """Return an event of a site. JSON has the ``wording``."""
+        """Return an event whose subject is a site.
+
+        ``does`` gives the predicate, and ``wording`` is the text for JSON.
+        """
         spellings = (f"{names.of(site)} {does(names)}" for names in (self._by_name, self._by_address))
         return Told(f"{self._names.of(site)} {does(self._names)}", self._names.of(site), (wording, *spellings), **more)
 
@@ -236,7 +244,11 @@ class RecordingTeller:
         )
 
     def _is_crash(self, step: Replayed, end: Line) -> bool:
-        """A trace calls each end of a process a crash. Return whether a user would, too."""
+        """Return whether the end of a process should be described as a crash.
+
+        A trace calls every end a crash, even if the process had left its groups, its site was excluded, or the
+        simulation ended.
+        """
         if step.site.start.site in self._excluded or self._replay.is_at_the_end(step):  # or of the simulation
             return False
         joined = {group for member, group in self._members if member == end["process"]} - self._internal_groups

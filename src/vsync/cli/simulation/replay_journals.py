@@ -173,9 +173,10 @@ def _failure_beside(journal: Contents) -> Failure | None:
 
 
 def _with_lines(recorded: Iterable[ToldStep], replayed: Iterable[ToldStep]) -> list[ToldStep]:
-    """Return the recorded steps, each with the line that it has in the replay.
+    """Return the recorded steps, each with the line of the application that caused it in the replay.
 
-    A replay tells a call when it is made, and a journal when its batch is sent. The report has the latter's numbers.
+    The replayed steps cannot be used directly, because their order may differ. A replay lists a call when it is made,
+    but a journal lists it when its batch is sent. The report numbers the steps as the journal does.
     """
     twins: defaultdict[str, deque[ToldStep]] = defaultdict(deque)
     for step in replayed:

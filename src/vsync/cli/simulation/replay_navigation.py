@@ -103,9 +103,9 @@ def nothing_has(wanted: list[str]) -> str:
 def narrowed(
     steps: Iterable[ToldStep], wanted: list[str] | None, terminal: Terminal | None = None
 ) -> Iterator[ToldStep]:
-    """Yield the steps, with each event hidden that lacks some of the wanted words, and each step that has no other.
+    """Yield the steps, and hide each event that does not contain all the words in `wanted`.
 
-    If that leaves nothing, the `terminal` is told so.
+    A step is hidden if all its events are. If that leaves nothing to show, a note is printed on `terminal`.
     """
     is_empty = True
     targets = [Target(words) for words in wanted or ()]

@@ -1,7 +1,7 @@
-"""`vsync replay` for a scenario, which is given as its `.story` file or as the golden trace beside that.
+"""`vsync replay` for a scenario, which is given as its `.story` file or as the golden trace beside that file.
 
-A golden trace has no moves, so it cannot be repeated by itself. Its scenario has them, in other words. So the scenario
-is run, and its events are compared with the trace, as by `vsync scenario --golden`.
+A golden trace has no moves, so it cannot be repeated by itself. But the steps of its scenario determine the moves. So
+the scenario is run, and its events are compared with the trace, as by `vsync scenario --golden`.
 """
 
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""When each site of some recordings ran, and how it ended: the first thing to know about a run that went wrong."""
+"""Summarizes when each recorded site ran, and how it ended. That is the first thing to know about a failed run."""
 
 from __future__ import annotations
 

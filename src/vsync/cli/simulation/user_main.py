@@ -69,7 +69,10 @@ def _forget(modules: set[str], folders: tuple[str, ...], package: str) -> None:
 
 
 def _move_to_main(owner: object, module: str) -> None:
-    """The program cannot be imported under that name, since its `if __name__ == "__main__":` must not run."""
+    """Make the classes and functions that `module` defines in `owner` appear to belong to `__main__`.
+
+    The program cannot simply be imported under that name, since its `if __name__ == "__main__":` must not run.
+    """
     for value in [*vars(owner).values()]:
         if (inspect.isclass(value) or inspect.isfunction(value)) and value.__module__ == module:
             value.__module__ = "__main__"
@@ -138,7 +141,10 @@ def _function_in(module: ModuleType, name: str) -> Any:
 
 @contextlib.contextmanager
 def _without_nodes(program: str) -> Iterator[None]:
-    """A program that starts its node when it is imported would join the real cluster, with the real data directory."""
+    """Prevent the program from starting a node or a search during the `with` body.
+
+    A program that starts its node when it is imported would join the real cluster, with the real data directory.
+    """
 
     def run(main: Main[Any], **settings: object) -> NoReturn:
         raise _ReachedRun(main)

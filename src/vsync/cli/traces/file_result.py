@@ -53,7 +53,10 @@ class FileResult(CheckedTrace):
 
     @property
     def is_left_out(self) -> bool:
-        """Whether it is a supplement in which nothing can be checked. The verdict on its run stands without it."""
+        """Whether this is an additional file of a run, such as `*.steps`, in which nothing can be checked.
+
+        Such a file does not affect the verdict on its run.
+        """
         if not self.is_supplement or self.spec is None:
             return self.is_supplement and self.lacks_header
         if self.spec.protocol and self.spec.protocol.steps:
@@ -73,7 +76,7 @@ class FileResult(CheckedTrace):
         return self.check_result.unused if self.check_result else {}
 
     def loaded(self) -> FileCheck:
-        """Return the check of the file with its events. For one file among many it is not kept, but repeated."""
+        """Return the check of the file, with its events. If it was not kept, as among many files, it is repeated."""
         return self.file_check or FileCheck(self.path, self.options)
 
     @cached_property
@@ -95,7 +98,7 @@ class FileResult(CheckedTrace):
 
     @property
     def verdict_flags(self) -> tuple[str, ...]:
-        """The same with `--allow`, which `check` and `explain` need for the same verdict."""
+        """The options in `flags` and those of `--allow`, which `check` and `explain` need to reach the same verdict."""
         return (*self.flags, *(word for cause in self.options.allowed or () for word in ("--allow", cause)))
 
     @property

@@ -1,8 +1,8 @@
 """Finds the files `*.steps` that nodes write beside their traces, and merges those of each run for `check --spec`.
 
-They have the steps that outlast a site: those of a node's lifecycle, of watermarks, and of logged services. Their
-headers name no run, since they continue through a restart of the whole cluster. So the files of a folder belong
-together, and so do those of folders whose traces belong together.
+These files have the protocol steps that do not belong to one site: those of a node's lifecycle, of watermarks, and of
+logged services. Their headers name no run, since the files continue through a restart of the whole cluster. So the
+files in one folder are taken to belong together, and so are the files of folders whose traces belong together.
 """
 
 import os

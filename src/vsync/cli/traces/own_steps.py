@@ -94,9 +94,10 @@ def accepted_steps(module: str, counts: Counts, scope: str = "") -> Iterator[Tex
 
 
 def with_unread_module(each: FileResult, directory: Path | None) -> FileResult:
-    """Make it an error if steps went unchecked although an edited copy has a module of their name, which is new.
+    """Return the result with an error added if the user's own module should have checked its steps, but was not read.
 
-    Without any folder, a file of steps alone that could not be checked is told of the option.
+    That happens if `directory` is an edited copy of the specification with a new module, whose steps went unchecked. If
+    no directory was given, and a file that has only steps could not be checked, the error suggests `--spec-directory`.
     """
     has_only_steps = each.check_result and not each.check_result.counts.events and not each.is_supplement
     if directory is None and has_only_steps and each.spec and each.spec.unusable:

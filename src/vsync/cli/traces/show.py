@@ -332,13 +332,16 @@ def _run_of_a_model(meta: dict[str, object]) -> str:
 
 
 def _names_all_violations(sentence: str, check_result: CheckResult) -> bool:
-    """Whether the checker has found violations, and a sentence names each, as a guarantee or as its invariant."""
+    """Return whether the trace has violations, and `sentence` names each violated guarantee or its invariant."""
     words = {word.removesuffix("Inv") for word in re.findall(r"\w+", sentence.rpartition(" violates ")[2])}
     return not check_result.accepted and {each.guarantee for each in check_result.violations} <= words
 
 
 def _without_trace(pictures: Sequence[_Picture], found: Sequence[Explanation]) -> list[Explanation]:
-    """Make the pictures, and return the explanations, for a reader who cannot look up lines. Both then cite steps."""
+    """Make the pictures and the explanations refer to steps instead of lines, and return the changed explanations.
+
+    This is for a reader who has no trace file in which to look up a line.
+    """
     from vsync.modelcheck.stories.conclusion import in_steps
 
     for picture in pictures:
@@ -377,7 +380,10 @@ def _explanations(record: Record, check_result: CheckResult, requested: str | No
 
 
 def _output(arguments: argparse.Namespace) -> tuple[Path | str, Path | None]:
-    """Return the file to write, and the better page that has its usual name, if there is one."""
+    """Return the file to write, and the path of an existing page that is kept because it shows more, or None.
+
+    Such a page, as of a counterexample, may have the default name. The output is then called `NAME.trace.html`.
+    """
     if arguments.around is not None and (arguments.first is not None or arguments.last is not None):
         raise InputError("--around cannot be combined with --from or --to")
     if arguments.file == STANDARD_STREAM:
@@ -401,14 +407,20 @@ def _name_of(file: str) -> str:
 
 
 def _has_more_than_its_trace(page: Path) -> bool:
-    """Whether this is the page of a model's counterexample, with all steps, or of `vsync conform`, with the packets."""
+    """Return whether an existing page shows more than could be drawn again from its trace.
+
+    The page of a model's counterexample has all steps of the model, and a page of `vsync conform` has the packets.
+    """
     if not is_page(page) or _is_of_a_trace(page):
         return False
     return any(trace_of(source)(page.with_suffix(".jsonl")) for source in ("TLC, ", "vsync conform"))
 
 
 def _by_interest(by_group: ByGroup, found: Sequence[Explanation], part: Part) -> list[str]:
-    """Return the names of the groups. If a page cannot have all, those with lines of the part or a violation lead."""
+    """Return the names of the groups, the most relevant first if there are too many for one page.
+
+    Groups with events in the selected part of the trace come first, and among those the groups with a violation.
+    """
     if len(by_group.names) <= SHEETS_MAX:
         return by_group.names
     marked = {event.line for each in found for event in each.events}
@@ -433,7 +445,10 @@ def _groups(known: list[str], requested: str | None, found: Sequence[Explanation
 
 
 def _count_events(path: Path, part: Part, group: str | None) -> None:
-    """Raise InputError if the lines of a part have too many events, without the wait for the check of all lines."""
+    """Raise InputError if the selected part of a trace has too many events to draw.
+
+    This only counts lines, so the user need not wait for the check of the whole trace to get the error.
+    """
     first, last, count = part.first or 0, part.last or sys.maxsize, 0
     if last - first < DRAWN_EVENTS_MAX:
         return

@@ -1,6 +1,7 @@
-"""What `check`, `explain`, `import` and `replay` could not use of their input.
+"""Reports the parts of their input that `check`, `explain`, `import` and `replay` could not use.
 
-Each finds a phrase for each cause that applies. A cause makes the result undecided, unless `--allow` names it.
+A *cause* is a kind of unusable input, such as a gap in a log. Each command describes the causes that it has found. A
+cause makes the result undecided, unless `--allow` names it.
 """
 
 import argparse

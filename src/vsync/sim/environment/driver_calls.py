@@ -1,4 +1,4 @@
-"""The calls by which a node sets monitors at its site, and steers the agreement on views.
+"""Makes the calls by which a node controls its site: setting monitors, and influencing the agreement on views.
 
 Spec: Lease!MayExclude, SiteViewsNodes!Relist, SiteViews (Summon, Testify, Overrule).
 """
@@ -26,7 +26,7 @@ def set_monitor(site: Site, move: moves.Monitor) -> None:
 
 
 def restrict(site: Site, move: moves.Restrict) -> list[SiteEffect]:
-    """Give a site new restrictions of its votes."""
+    """Set which sites a site may vote to exclude, which it must spare, and how many voters a list of nodes needs."""
     return site.require_voters(move.voters_min) + site.restrict(move.excludable, move.spared)
 
 
@@ -45,7 +45,10 @@ def list_of_nodes(move: moves.ChangeNodes) -> NodeList:
 
 
 def count_on(site: Site, move: moves.CountOn, witnesses: Mapping[Address, WitnessMachine]) -> list[SiteEffect]:
-    """Let a site count on crashed sites, and make one round trip to their witnesses."""
+    """Let a site count crashed sites towards its majority, and return the effects.
+
+    A *witness* answers for a crashed site from that site's stored votes. This makes one round trip to each witness.
+    """
     if lacking := [each for each in move.witnesses if each not in witnesses]:
         raise moves.ImpossibleMove(f"site {lacking[0]} has left no votes: name a site that has crashed between steps")
     effects = site.count_on(move.witnesses, move.evicted)

@@ -274,9 +274,10 @@ class Reply:
 
 @frozen(kw_only=True)
 class Monitor:
-    """A process, or a site on behalf of none, sets a monitor.
+    """A process or a site sets a monitor, which reports changes of membership. ``ticket`` identifies the monitor.
 
-    ``of`` is a group, or a group and one process; for a monitor of the sites it is empty, or a site of the one node.
+    ``of`` says what is monitored: a group, or a group and one process in it. To monitor the sites, ``of`` is empty. To
+    monitor only one node, ``of`` is a site of that node.
     """
 
     owner: Address
@@ -372,7 +373,10 @@ class Restrict:
 
 @frozen(kw_only=True)
 class ChangeNodes:
-    """A site asks for this version of the list of nodes. It has the nodes of ``sites``; those of ``voters`` vote."""
+    """A site requests a new list of the cluster's nodes, with the number ``version``.
+
+    The list has the nodes of ``sites``. The nodes of ``voters`` have a vote.
+    """
 
     site: Address
     version: int

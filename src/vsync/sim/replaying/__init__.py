@@ -6,7 +6,7 @@ which is behind `vsync replay` for such traces: it makes each recorded move in a
 - `comparison` finds the first difference between a run and a trace, either line by line, or by the service events that
   each process observes.
 - `golden` compares the run of a scenario with the expected service events that are stored beside its file.
-- `trace_steps` replays a trace to tell its steps, for `vsync replay`, `vsync show` and `vsync scenario`. `narrator`
+- `trace_steps` replays a trace to list its steps, for `vsync replay`, `vsync show` and `vsync scenario`. `narrator`
   watches a world for its packets and protocol steps, as it does in a lesson, and `inspector` reads what waits inside
   each site. `watched_links` finds the packets when they travel inside datagrams. `move_words` describes the moves.
 

@@ -37,7 +37,10 @@ class Difference:
 def first_difference(
     recorded: Sequence[NumberedLine], produced: Sequence[Line], *, may_be_incomplete: bool
 ) -> Difference | None:
-    """Return the first line that differs. If the record ``may_be_incomplete``, further lines of the run do not."""
+    """Return the first line in which a run differs from its recorded trace, or None if they agree.
+
+    With ``may_be_incomplete``, extra lines at the end of the run are not a difference.
+    """
     for (line, expected), actual in zip(recorded, produced, strict=False):
         if encoded(expected) != encoded(actual):
             return Difference(line=line, expected=expected, came=actual)
@@ -69,7 +72,10 @@ class EventComparison:
         self._add(self._actual, line, fields)
 
     def first_difference(self, *, may_be_incomplete: bool = False) -> Difference | None:
-        """Return the earliest difference. If the trace ``may_be_incomplete``, further events of the run are none."""
+        """Return the earliest service event in which the run differs from the trace, or None if they agree.
+
+        With ``may_be_incomplete``, extra events at the end of the run are not a difference.
+        """
         found = list(self._mismatches.values())
         missing = (events[0] for events in self._expected.values() if events)
         found += [Difference(line=line, expected=fields, came=None) for line, fields in missing]

@@ -1,4 +1,4 @@
-"""Reads from a site's state machines what its card on the stage shows: what waits there, and for what."""
+"""Reads from a site's state machines which messages are waiting there, and for what. Pictures of a run show this."""
 
 from __future__ import annotations
 

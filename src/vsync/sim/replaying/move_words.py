@@ -1,4 +1,4 @@
-"""A sentence for each move of the simulator."""
+"""Describes each move of the simulator in one sentence."""
 
 from __future__ import annotations
 

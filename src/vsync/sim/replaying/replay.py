@@ -248,7 +248,10 @@ class Replay:
         return "", ""
 
     def _renumbered(self, move: Move) -> Move:
-        """Apply a move to the oldest datagram of its channel, if its number now belongs to none in that channel."""
+        """Return the move with a valid datagram number, since another version may have numbered datagrams differently.
+
+        If the recorded number is not in flight in the move's channel, the oldest datagram of that channel is used.
+        """
         if not isinstance(move, _ON_DATAGRAMS):
             return move
         channel = move.source, move.destination
@@ -269,7 +272,10 @@ class Replay:
 
 
 def _names_older(line: Line) -> bool:
-    """Whether a line is a step that says if it follows the rules of an older wire version."""
+    """Return whether a line is a protocol step with the argument ``older``.
+
+    That argument says whether the step follows the rules of an older wire version.
+    """
     arguments = line.get("arguments")
     return isinstance(arguments, dict) and "older" in arguments
 

@@ -1,4 +1,7 @@
-"""Turns a trace into the steps of its run, by making its moves again while a narrator watches, if it has any."""
+"""Turns a trace into the numbered steps of its run, described in sentences.
+
+If the trace has moves, they are made again while a `Narrator` watches the packets and the protocol steps.
+"""
 
 from __future__ import annotations
 
@@ -88,7 +91,10 @@ class TraceSteps:
         return [site for who, site in sites if any(actor.startswith(f"{who}.") for actor in actors)]
 
     def without_moves(self, lines: Sequence[NumberedLine], *, by_line: bool) -> Iterator[ToldStep]:
-        """Yield the steps that a page has for all groups; or each line alone, with the number of its step."""
+        """Yield the steps of a trace that has no moves, numbered as on a page that shows all groups.
+
+        With ``by_line``, each line of the trace is yielded by itself, with the number of the step that contains it.
+        """
         header, read = self._reader.header, [self._reader.event(*line) for line in lines]
         record = Record((each for each in read if each and not isinstance(each, Stepped | Moved)), dict(lines))
         self._named = names_in(header, Outline.of_record(record))
@@ -115,7 +121,11 @@ class TraceSteps:
             )
 
     def _events_in(self, lines: Iterable[NumberedLine], stops: Collection[int]) -> dict[int, Told]:
-        """Return the events among some lines of the trace, by line. The ends on the lines ``stops`` are orderly."""
+        """Return a description of each event among ``lines``, by line number.
+
+        A trace records every end of a process as a crash. ``stops`` has the lines at which that end was an orderly
+        stop.
+        """
         found: dict[int, Told] = {}
         for number, line in lines:
             if "event" not in line:
@@ -162,7 +172,10 @@ class TraceSteps:
         )
 
     def _noted(self, step: ToldStep) -> ToldStep:
-        """Give a step that is shown its move in the mechanism, which also has the hidden ones before it."""
+        """Record the latest move for the picture of the run, unless ``step`` is hidden, and return ``step``.
+
+        The changes of the sites' states during hidden steps are added to the next step that is shown.
+        """
         move = self._narrator.mechanism.moves[-1]
         self._insides |= move.insides
         if not step.is_hidden:

@@ -1,7 +1,7 @@
-"""Finds the packets of a world whose sites talk over links, where the network has only datagrams.
+"""Tracks the packets of a world whose sites use the link protocol, where the network itself has only datagrams.
 
-A packet is sent when a site hands it to its link, and arrives when the other end hands it over. What the links do in
-between, such as retransmitting, only makes it take longer.
+A packet counts as sent when a site hands it to its link. It arrives when the other end of the link hands it to the
+receiving site. Whatever the links do in between, such as retransmitting, only appears as a delay.
 """
 
 from __future__ import annotations
@@ -39,7 +39,10 @@ class WatchedLinks:
             self._network.send(source, effect.to, effect.payload)
 
     def received(self, source: Address, to: Address, payload: Payload) -> None:
-        """Take a packet that a link hands over. Links keep the order, so those that it has passed were dropped."""
+        """Record that a link has handed a packet to the site ``to``.
+
+        Links preserve the order, so any earlier packets that are still in the channel were dropped.
+        """
         packets = [*self._network.channels.get((source, to), ())]
         place = next((place for place, each in enumerate(packets) if type(each) is type(payload)), None)
         if place is not None:

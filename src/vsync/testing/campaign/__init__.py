@@ -12,13 +12,13 @@ failing run, and repeats a run from the header of its trace.
 The load:
 
 - ``workloads/`` has applications on the tools, each with checks of its client history. ``histories`` runs one of them,
-  tells it of the faults, and collects its verdicts.
+  notifies it of the faults, and collects its verdicts.
 - ``group_calls`` makes random calls of the group interface.
 - ``tool_scripts`` has workloads that look inside the tools, and time their own faults. ``script`` runs one of them.
 
 The faults:
 
-- ``injector`` injects the values of ``vsync.testing.node_faults``, keeps the books, and lets the cluster recover.
+- ``injector`` injects the values of ``vsync.testing.node_faults``, records them, and lets the cluster recover.
 - ``faults`` builds the random faults from them, and ``node_changes`` those that change the node list.
 - ``scenarios`` has scripted faults of several steps, which chance would rarely produce. (They are Python code, and
   unrelated to the scenario files of ``vsync.sim``.)

@@ -75,12 +75,15 @@ class NodeConfiguration:
 
 
 def scripted(servers: int = 3) -> NodeConfiguration:
-    """The configuration for a script with so many servers. Its client has one more node."""
+    """Return the configuration of a scripted run: ``servers`` nodes, and one more node for the script's client."""
     return NodeConfiguration(sites=servers + 1, directories=True, workload="", unread_seconds_max=30)
 
 
 def node_configuration_for(seed: int, workload: str = "", fault: str = "") -> NodeConfiguration:
-    """The configuration of the run with this seed; for this workload, and with only this fault, if they are given."""
+    """Return the configuration that a seed determines for a run on whole nodes.
+
+    If ``workload`` is given, the run uses that workload. If ``fault`` is given, the run has only that fault.
+    """
     if workload in SCRIPTS:
         if fault:
             raise InputError(f"the workload {workload!r} is a script with its own faults: leave out the fault")

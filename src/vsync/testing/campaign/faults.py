@@ -374,7 +374,10 @@ class Faults(Injector):
         self._release(*late)
 
     async def _sicken(self, name: str, fault: SlowDisk | FillDisk) -> None:
-        """The other nodes have to serve meanwhile. A node that cannot store a vote is blocked, or exits."""
+        """Make one node's disk slow or full for a while, and check that the other nodes keep serving.
+
+        A node that cannot store a vote is blocked, or exits. So the node is started again afterwards if necessary.
+        """
         self.count(name, f"node {fault.node}")
         self.premises.slow([fault.node])
         with self._lasting("pause" if isinstance(fault, SlowDisk) else "crash", [fault.node]):

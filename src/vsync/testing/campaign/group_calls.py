@@ -70,7 +70,11 @@ class Membership:
 
 @define(eq=False)
 class Sent:
-    """A multicast: its sender, who was known to be a member of its destinations, and who had it too late."""
+    """The record of one multicast of the workload.
+
+    ``destinations`` has the memberships that were known to exist in its groups. ``missed_flush`` has those that had not
+    read the message when a later flush of the sender returned.
+    """
 
     number: int
     sender: Client
@@ -112,7 +116,7 @@ class GroupCalls:
         await self.progress.expect("DeliveryTermination", self._undelivered)
 
     def verdicts(self) -> tuple[GuaranteeVerdict, ...]:
-        """None of its own: it reports to the liveness checker."""
+        """Return no verdicts, because this workload reports its findings to the liveness checker."""
         return ()
 
     def memberships_in(self, group: Address) -> Iterator[Membership]:
@@ -170,7 +174,11 @@ class Client:
         return self in self.workload.clients and not self._process.ended
 
     def can_receive(self) -> bool:
-        """Whether the process runs in a node that serves it. Without a lease, or behind a state, its events wait."""
+        """Whether events can reach this process now.
+
+        They cannot while its node lacks a lease, is excluded or is suspended, or while the process waits for a group's
+        state.
+        """
         is_served = self._process.has_majority and not self._process.joining
         is_excluded = self.progress.is_excluded(self.number, self.address)
         return is_served and not is_excluded and not self.progress.cluster.is_suspended(self.number)

@@ -1,4 +1,4 @@
-"""Runs one of the `workloads`: tells it of the faults, and collects the verdicts on its history."""
+"""Runs one of the `workloads`: notifies it of the faults, and collects the verdicts on its client history."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Injects the faults of ``vsync.testing.node_faults`` into a run of the campaign, and lets the cluster recover.
 
-Each is counted, noted in the timeline, recorded in the premises, and told to the workload.
+Each fault is counted, added to the timeline, recorded in the premises of liveness, and reported to the workload.
 """
 
 from __future__ import annotations
@@ -77,9 +77,10 @@ async def _at_once() -> None:
 
 
 class Injector:
-    """The steps in one run.
+    """Carries out and records the basic faults of one run, such as crashes, pauses and partitions.
 
-    ``on_fault`` is called before each fault with its kind and its victims; what it returns is called at its end.
+    ``on_fault`` is called before each fault, with its kind and its victims. It returns a function, which is called when
+    the fault ends.
     """
 
     def __init__(self, progress: Progress, *, note: Callable[[str], None]) -> None:
@@ -102,7 +103,11 @@ class Injector:
         self.cluster.on_block = self._blocked
 
     async def recover(self) -> None:
-        """Start all nodes, and wait until they are in one view. If they need not get there, restart all of them."""
+        """Start all nodes, and wait until they are in one view.
+
+        After some faults, the cluster is not required to recover by itself. If it is then blocked, restart all nodes,
+        as an operator would.
+        """
         self.start(*self.numbers)
         if not await self.progress.recover():
             self.progress.was_blocked = True
@@ -156,12 +161,20 @@ class Injector:
             self._down.pop(number)()
 
     def note_new_host(self) -> None:
-        """No cut covers a new host, so it is a bridge in each partition, and any node may be excluded."""
+        """Update the list of nodes after a host was added.
+
+        The present partitions do not include the new host, so it can reach both sides. While one lasts, any node may
+        therefore be excluded.
+        """
         self.numbers = list(self.cluster.numbers)
         self.premises.link_ends.update(self.numbers if self._cuts else ())
 
     def partitioned(self, *partitions: Partition, name: str = "") -> contextlib.AbstractContextManager[None]:
-        """Cut links for a block. Nodes that lose all others have failed; else either end of a link may be excluded."""
+        """Return a context manager that cuts these links, and record which exclusions the cut justifies.
+
+        Nodes that are cut off from all others count as failed. If only some links are cut, either end of such a link
+        may be excluded.
+        """
         first = partitions[0]
         what = "of a link" if first.others else "between two sides" if first.nodes[1:] else "of a site"
         self.count(name or f"cuts {what}, {'both ways' if first.direction == 'both' else 'one way'}", str(partitions))
@@ -188,7 +201,10 @@ class Injector:
         self.note(f"healed: {partitions}")
 
     def network_down(self) -> contextlib.AbstractContextManager[None]:
-        """Cut all links. TCP brings them back at different times, so any node may be the one that is missed."""
+        """Return a context manager that cuts all links.
+
+        TCP restores the connections at different times afterwards, so any node may be excluded.
+        """
         links = (Partition((p,), (q,)) for p, q in combinations(self.numbers, 2))
         return self.partitioned(*links, name="outages of the whole network")
 

@@ -1,9 +1,9 @@
-"""The premises of the liveness guarantees: which nodes the faults have hit, and whether a majority was left.
+"""Tracks whether the liveness guarantees apply: which nodes the faults have hit, and whether a majority was left.
 
-They speak of hosts, processes and the network only, not of how the protocols react to the faults.
+These conditions, the *premises*, concern only hosts, processes and the network. They do not depend on how the protocols
+react to the faults.
 
-Spec: the premises of the temporal properties.
-Paper: Birman and Joseph 1987, section 2.1.
+Spec: the premises of the temporal properties. Paper: Birman and Joseph 1987, section 2.1.
 """
 
 from __future__ import annotations
@@ -52,7 +52,10 @@ class Premises:
         self.was_ever_slow = True
 
     def excluded(self, node: int) -> None:
-        """Note that a node was excluded. That is a failure if it had lost a link, and a bug if it was healthy."""
+        """Record that a node was excluded. If one of its links was cut, the node counts as failed from now on.
+
+        A healthy node does not count as failed, because its exclusion is a bug.
+        """
         if node in self.link_ends:
             self.failed.add(node)
 

@@ -107,7 +107,7 @@ def now() -> float:
 
 
 async def within(seconds: float, problem: Callable[[], str]) -> str:
-    """Wait until there is no problem; return the one that is left after so many seconds."""
+    """Poll ``problem`` until it returns an empty text, for at most ``seconds``, and return its last result."""
     ends = now() + seconds
     while (left := problem()) and now() < ends:
         await asyncio.sleep(POLL_SECONDS)

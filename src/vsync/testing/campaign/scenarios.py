@@ -69,7 +69,7 @@ class Member:
         self.task = faults.cluster.run_at(number, self._run())
 
     def lacks(self, members: int) -> str:
-        """Why it does not see a view of so many members; empty if it does."""
+        """Return why this process does not see a view with ``members`` members, or an empty text if it does."""
         if not self.group:
             return f"a process at node {self.number} has not joined the group {self.name!r}"
         size = len(self.group.view.members)

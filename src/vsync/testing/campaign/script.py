@@ -50,7 +50,10 @@ class ScriptedRun:
             self.faults.start(*victims)
 
     async def partition(self, times: int, max_interval: float) -> None:
-        """Partition one server from the rest in the same way, often until it is excluded without knowing it."""
+        """Partition a random server from the rest, ``times`` times, with up to ``max_interval`` seconds in between.
+
+        A partition often lasts long enough for the server to be excluded without knowing it.
+        """
         for _ in range(times):
             await asyncio.sleep(self.chance.uniform(0, max_interval))
             with self.faults.partitioned(Partition((self.chance.choice(self.servers),))):
@@ -60,7 +63,7 @@ class ScriptedRun:
     # -- For the campaign, as of any workload ---------------------------------------------------
 
     async def main(self, node: Node) -> None:
-        """Be a server, once the script has said how."""
+        """Wait until the script has called ``start``, and then run its server code if this node is a server."""
         await self._has_started.wait()
         if node.number in self.servers:
             await self._serve(node)
@@ -76,7 +79,7 @@ class ScriptedRun:
             raise Stuck(f"the script has not ended after {SECONDS_MAX} s") from None
 
     def verdicts(self) -> tuple[GuaranteeVerdict, ...]:
-        """A script raises instead."""
+        """Return no verdicts, because a script reports a violation by raising an exception."""
         return ()
 
 

@@ -1,4 +1,6 @@
-"""Planted bugs for the scripts. ``search`` is the script that finds each, and ``killer`` has words of that failure.
+"""Planted bugs that the scripted workloads have to find.
+
+For each bug, ``search`` names the script that finds it, and ``killer`` is a part of the expected failure message.
 
 Spec: the planted bugs of CoordinatorCohort, Semaphores, Recovery, Transactions and Migration.
 """

@@ -1,4 +1,6 @@
-"""Runs on whole nodes as a campaign makes them, and as ``vsync replay`` makes them again from their traces."""
+"""Makes the run of a seed on whole nodes, for a campaign, and repeats such a run from its trace for ``vsync
+replay``.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""What a site keeps: the sizes of its tables.
+"""Measures the sizes of the collections in a site's state, to find memory leaks.
 
-This looks at the objects themselves. So it covers whatever a protocol adds.
+It walks the objects themselves, so it also covers any field that a protocol adds later.
 """
 
 from __future__ import annotations
@@ -13,7 +13,10 @@ from vsync.site.linked_site import LinkedSite
 
 
 def table_sizes(site: LinkedSite) -> dict[str, int]:
-    """The size of the largest table at each place of a site's state; the places of texts count their bytes."""
+    """Return the size of the largest collection at each attribute path in a site's state.
+
+    Strings and bytes are listed too, with their length, under their path followed by " (bytes)".
+    """
     sizes: dict[str, int] = {}
     parts = {**vars(site.site), "links": site.links, "waiting": site.waiting, "last_data": site.last_data}
     for name, part in parts.items():
@@ -22,7 +25,7 @@ def table_sizes(site: LinkedSite) -> dict[str, int]:
 
 
 def _measure(values: Iterable[Any], place: str, sizes: dict[str, int]) -> None:
-    """Note the sizes of these values, which stand at one place, and of all that is in them."""
+    """Record in ``sizes`` the sizes of ``values`` and of everything in them. ``place`` is their attribute path."""
     for value in values:
         if value is None or isinstance(value, int):
             continue  # numbers, truth values, addresses

@@ -1,6 +1,6 @@
-"""Scripts on single tools, for what no client history shows.
+"""Scripted workloads that check properties of single tools which no client history shows.
 
-That is the order in which cohorts act, the fairness of semaphores, nested transactions, and migration.
+These properties are the order in which cohorts act, the fairness of semaphores, nested transactions, and migration.
 
 Spec: CoordinatorCohort, Semaphores, Recovery, Transactions, Migration.
 Paper: Birman and Joseph 1987, sections 3 and 6.

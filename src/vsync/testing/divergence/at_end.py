@@ -1,11 +1,12 @@
 """Decides where two members are compared at the end of a run: where they had last read the same events.
 
-A member has *finished* an event when it asks for the next one. Until then, nothing shows whether its handler is still
-waiting for something, or has left the loop, or has left it without applying the event. So an unfinished event fails a
-run only if both members have ended their ``join`` block with the same events. Otherwise the search is undecided.
+A member has *finished* an event when it asks for the next one. Until then, we cannot know whether it has applied the
+event: its handler may still be waiting, or may have left the loop early. So a difference after an unfinished event
+fails a run only if both members have left their ``join`` block with the same events. Otherwise the search is undecided.
 
-So it is for a difference in mid-stream, if the group's state has been seen to change between events. A sender that
-applies its own update early is ahead of what it has read, and may well agree with the others once all is delivered.
+The search is also undecided if two members differ while they are still reading, and the group's state has been seen to
+change between events. For example, a sender may apply its own update early. It is then ahead of what it has read, and
+may well agree with the others once everything is delivered.
 """
 
 from __future__ import annotations
@@ -45,23 +46,23 @@ class Ending:
 
     @property
     def has_changed_between_events(self) -> bool:
-        """Whether its state has been seen to do so."""
+        """Whether the member's state has been seen to change between two events, rather than while handling one."""
         return any(step.before is not None for trail in self.trails.values() for step in trail.steps)
 
     def whole(self) -> Trail:
-        """Return its trail in its last view, with the ``last`` step."""
+        """Return the member's trail in its last view, including the unfinished event in ``last``."""
         trail = self.trails[max(self.trails)]
         return evolve(trail, steps=[*trail.steps, self.last]) if self.last else trail
 
     def applied(self, view: int) -> Trail:
-        """Return its trail in a view, with the ``last`` step only if that has changed the state."""
+        """Return the member's trail in a view. The unfinished event is included only if it has changed the state."""
         finished, whole = self.trails[view], self.whole()
         has_changed = whole.view == view and finished.steps and not are_equal(finished.state, whole.state)
         return whole if has_changed else finished
 
 
 class Meeting(NamedTuple):
-    """Two trails that end with the same events read, and how an error calls that point."""
+    """Two trails, cut at a point where both members have read the same events. ``when`` names that point in errors."""
 
     one: Trail
     other: Trail
@@ -81,7 +82,7 @@ def last_meetings(endings: Iterable[Ending]) -> Iterator[Meeting]:
 
 
 def doubts(endings: Iterable[Ending]) -> Iterator[tuple[Trail, Trail]]:
-    """Yield the trails of each two members that differ if their unfinished events count."""
+    """Yield the trails of each pair of members whose states differ if their unfinished events are included."""
     for one, other, view in _pairs(endings):
         ends = _common_end(one, other) if one.last and other.last else None
         # A member that stops before the other, with its state unchanged, has probably dropped its last event.

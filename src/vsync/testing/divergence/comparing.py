@@ -21,7 +21,7 @@ AT_LAST_MEETING: Final = "where they had last read the same events,"
 
 
 class States:
-    """The trail of the first member that reached each view."""
+    """Remembers the trail of the first member that reached each view, so that later members can be compared with it."""
 
     def __init__(self) -> None:
         self._first: dict[Hashable, Trail] = {}
@@ -66,7 +66,10 @@ def difference(one: Trail, other: Trail, when: str) -> ReplicasDiffer | None:
 
 
 def cause_at(location: Location, one: Trail, other: Trail) -> Cause | None:
-    """Return a location in terms that the steps of a run have too. The members of ``callbacks`` have no such steps."""
+    """Convert a location in two trails to a ``Cause``, which can be looked up among the numbered steps of the run.
+
+    Return None if no event can be blamed. Members that use ``callbacks`` have no such steps, so they also give None.
+    """
     if one.address is None or other.address is None:
         return None
     older, newer = (one, other) if one.view else (other, one)
@@ -103,7 +106,11 @@ def _first_fields(one: bytes, other: bytes) -> Iterator[tuple[str, str, str]]:
 
 
 def _rows(location: Location, side: int) -> Sequence[int]:
-    """Return the steps between two meetings. Of many, those are left that show what the culprits have done."""
+    """Return the indexes of the steps to show for one member, from the last agreement to the first difference.
+
+    ``side`` selects the member. If there are too many steps, only those remain that show the effect of the blamed
+    events.
+    """
     rows = range(max(0, location.agreed[side]), location.differs[side] + 1)
     if len(rows) <= ROWS_MAX:
         return rows

@@ -2,10 +2,11 @@
 
 Members deliver concurrent CBCASTs in different orders all the time, and their states rightly differ meanwhile. They
 have to agree only at a *meeting*: a point at which both have read the same events. So the cause lies between the last
-meeting at which they agree and the next one.
+meeting at which they agree and the next meeting.
 
-Harmless messages may cross there too, such as two heartbeats beside two bids. So only those events are suspected that
-have changed a field in which the states differ, and then those that have crossed with a suspect.
+Two events have *crossed* if the members have read them in opposite orders. Harmless messages may cross too, such as two
+heartbeats beside two bids. So the first suspects are the events that have changed a field in which the states differ.
+After those come the events that have crossed a suspect.
 """
 
 from __future__ import annotations
@@ -80,7 +81,10 @@ def _meetings(events: Sequence[Places]) -> Iterator[Places]:
 
 
 def _since_agreement(meetings: list[Places], agree: Callable[[Places], bool]) -> list[Places]:
-    """Return the meetings from the last on at which the members agree. The first is taken for one."""
+    """Return the last meeting at which the members agree, and all later meetings.
+
+    If the members agree at none, all meetings are returned.
+    """
     last = next((index for index in reversed(range(len(meetings))) if agree(meetings[index])), 0)
     return meetings[last:]
 
@@ -90,7 +94,7 @@ def _between(events: Sequence[Places], after: Places, until: Places) -> list[Pla
 
 
 class _Pair:
-    """Two trails. An event that both have is known by its places."""
+    """The trails of two members. An event that both have read is identified by its pair of indexes in the trails."""
 
     def __init__(self, one: Trail, other: Trail) -> None:
         self._trails = one, other
@@ -135,7 +139,11 @@ class _Pair:
         return Location(agreed, differs, culprits, () if changers else partners, tuple(changers))
 
     def _culprits(self, events: list[Places], suspects: set[Places]) -> tuple[list[Places], list[Places]]:
-        """Return the suspects that have crossed each other; or else the first, and all that have crossed it."""
+        """Return the events to blame, and the other events that may have interfered with them.
+
+        If some suspects were read in opposite orders by the two members, they are blamed, and the second list is empty.
+        Otherwise the first suspect is blamed, and the second list has the events that changed order with it.
+        """
         pairs = [*crossings(events, sorted(events, key=lambda event: event[1]))]
         if crossed := dict.fromkeys(event for pair in pairs if suspects.issuperset(pair) for event in pair):
             return [*crossed][:CULPRITS_MAX], []

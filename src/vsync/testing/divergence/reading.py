@@ -1,7 +1,7 @@
-"""Tells when an application takes an event from a stream, which may be long after its delivery, and when that fails.
+"""Reports when an application reads an event from a stream, and when the stream's process fails.
 
-A stream has no hook for that, because each real message would pay for it. But all its readers pop their events from
-one list, which is replaced here.
+An application may read an event long after its delivery. A stream has no hook for reads, because a hook would slow down
+every real message. But all readers pop their events from a list, and this module replaces that list.
 """
 
 from __future__ import annotations

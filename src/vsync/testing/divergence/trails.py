@@ -19,7 +19,7 @@ KEPT_LAST: Final = 50
 
 
 class Digest(bytes):
-    """Stands for a state that was not kept."""
+    """The hash of a member's state, stored in place of a state that was not kept."""
 
 
 class Step(NamedTuple):

@@ -97,7 +97,7 @@ class Comparison:
         return [*last_meetings(member.ending() for member in self._survivors())]
 
     def doubt(self) -> str:
-        """Describe two members whose difference need not be a failure, if there are any."""
+        """Return a sentence about two members whose states differ, but perhaps harmlessly; "" if there are none."""
         endings = [member.ending(may_save=True) for member in self._survivors()]
         for one, other in doubts(endings):
             if any(each.has_changed_between_events and each.whole().group == one.group for each in endings):
@@ -122,11 +122,18 @@ class Comparison:
                     yield error
 
     def _survivors(self) -> list[_WatchedGroup]:
-        """A member that has failed may rightly have delivered its last ABCASTs in another order."""
+        """Return the members that have not failed, including those that have left.
+
+        A failed member is not compared, because it may rightly have delivered its last ABCASTs in another order.
+        """
         return [member for member in dict.fromkeys((*self.members, *self.left)) if not member.has_failed]
 
     def trace_back(self, error: ReplicasDiffer) -> None:
-        """If the members that have given different results have different states, blame what has caused those."""
+        """Look for the earlier cause of an error in which an update gave different results at two members.
+
+        If the states of those members differ too, the error's cause is replaced by the events that made the states
+        differ.
+        """
         if error._cause is None or error._cause.update is None:
             return
         members = error._cause.members
@@ -212,7 +219,10 @@ class _WatchedGroup(Group):
         self._has_left = not self.has_failed
 
     def ending(self, *, may_save: bool = False) -> Ending:
-        """Return what it has read. If this ``may_save``, that includes an event that it has held for a long time."""
+        """Return what this member has read so far, for the comparison at the end of a run.
+
+        With ``may_save``, the member's state is saved now if it has been handling its current event for a long time.
+        """
         last = self._last_step
         if may_save and self.current_event and self._save_at_once and _now() - self._read_at >= STOPPED_SECONDS:
             with contextlib.suppress(Exception):  # ``save`` need not work in the middle of an event

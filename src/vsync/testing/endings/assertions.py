@@ -1,16 +1,19 @@
-"""A failed assertion fails the run, unless the program retrieves the error while its process is alive.
+"""Decides which failed assertions fail a run: all, except those that the program retrieves while its process is alive.
 
-asyncio's own record, by which it logs "exception was never retrieved", is not enough. ``cancel`` clears it, and so does
-``gather`` for each child, although it passes on only the first error. So an assertion is recorded here when it ends a
-task. The program has retrieved it once it has been raised again, as by ``await`` or ``result()``, which shows in its
-traceback. To get it as a value, from ``exception()`` or ``gather``, is not enough, since nobody may look at that.
+asyncio's own record, by which it logs "exception was never retrieved", is not enough. ``cancel`` clears that record,
+and so does ``gather`` for each child, although it passes on only the first error. So an assertion is recorded here when
+it ends a task. It counts as retrieved once it has been raised again, as by ``await`` or ``result()``, which shows in
+its traceback. Getting it as a value, from ``exception()`` or ``gather``, is not enough, since the program may ignore
+the value.
 
-A cancellation may also replace an assertion on its way out, while a cleanup waits. That one counts unless the source
-has a handler for it, in its task; or, if that is awaited, where the task that has started it now waits, and so on.
+A cancellation may also replace an assertion that is propagating, while a cleanup waits. Such an assertion fails the run
+unless the source code has a handler for it. We look for that handler in the assertion's task. If the task is awaited,
+we also look where the task that started it now waits, and so on.
 
-The source cannot tell what a context manager catches. But a kill lets an exception finish leaving its ``async with``
-blocks, and that shows it: the task continues without the assertion. The kill itself can get rid of one in only two
-ways, by a cancellation or by the error of a cleanup that calls the dead node. After either, it still counts.
+The source code does not show what a context manager catches. But a kill lets an exception finish leaving its ``async
+with`` blocks. If the task then continues without the assertion, a context manager has caught it. The kill itself can
+also make an assertion disappear, in two ways: by a cancellation, or by the error of a cleanup that calls the dead node.
+In both cases the assertion still fails the run.
 """
 
 from __future__ import annotations
@@ -112,7 +115,11 @@ class _Unwinding:
 
     @property
     def was_replaced_by_call(self) -> bool:
-        """A cleanup may swallow the error of its call. The assertion then travels on, and gets another traceback."""
+        """Whether the assertion was replaced by the error of a call that a cleanup made on the dead node.
+
+        If the cleanup swallows that error, the assertion propagates further and gets a new traceback, so it was not
+        replaced.
+        """
         latest = [each for each, traceback in self.call_errors if traceback is self.error.__traceback__]
         return any(_has_replaced(each, self.error) for each in latest)
 
@@ -159,7 +166,11 @@ class Assertions:
                 self._unretrieved[id(error)] = _Unretrieved(error, process)
 
     def killed(self, task: asyncio.Task[Any]) -> None:
-        """Like ``interrupted``, but an assertion that is leaving a block may yet be caught: see ``continues``."""
+        """Record the failed assertions that are propagating in a task when its process is killed.
+
+        This is like ``interrupted``, except that a context manager may still catch an assertion. ``continues`` detects
+        that.
+        """
         lost_before = {*self._unretrieved, *map(id, self._bound_for_tools.values())}
         self.interrupted(task)
         leaving = filter(is_failed_assertion, errors_leaving_blocks(task))
@@ -171,7 +182,10 @@ class Assertions:
             each.call_errors.append((error, each.error.__traceback__))
 
     def continues(self, task: asyncio.Task[Any] | None, handled: BaseException | None) -> None:
-        """Note that a task waits or ends with this exception. An assertion that has gone by then was caught."""
+        """Note that a killed task waits or ends while it handles the exception ``handled``, or none.
+
+        If an assertion that was propagating in the task has disappeared without being replaced, it counts as caught.
+        """
         for each in [each for each in self._unwinding if each.task is task]:
             if handled is not None and _includes(handled, each.error):
                 continue
@@ -180,7 +194,11 @@ class Assertions:
                 self._caught(each.error, each.task)
 
     def lost_by_tool(self, error: BaseException, process: Process | None) -> None:
-        """Fail the run for an assertion that a tool has caught and tells nobody, or that this error has replaced."""
+        """Fail the run if a tool has swallowed a failed assertion.
+
+        ``error`` is the exception that the tool has caught and reports to no caller. It may be the assertion itself, or
+        an exception that has replaced the assertion.
+        """
         task = asyncio.current_task()
         self.continues(task, error)
         replaced = self._bound_for_tools.pop(task, None) if task else None
@@ -191,7 +209,10 @@ class Assertions:
             self.fail(failure, process)
 
     def counting(self, error: BaseException, process: Process | None) -> BaseException | None:
-        """Return this error if it is a failed assertion, without what has failed after the process was killed."""
+        """Return the part of ``error`` that fails the run, or None if there is none.
+
+        Only failed assertions count, and only those that were raised before the process was killed.
+        """
         if not is_failed_assertion(error) or any(error is each for each in self._late):
             return None
         early = process.raised_while_alive(error) if process else error
@@ -212,7 +233,10 @@ class Assertions:
         return [each.error for each in entries if each.process is process and not each.was_raised_again]
 
     def settle(self, process: Process | None = None) -> None:
-        """Fail the run for what this process has not retrieved, because it is dead; by default, for all."""
+        """Fail the run for each assertion that a process has not retrieved, now that the process is dead.
+
+        If ``process`` is None, do so for all processes.
+        """
         self._unwinding = [each for each in self._unwinding if process and record_of(each.task).process is not process]
         for each in [*self._unretrieved.values()]:
             if process is None or each.process is process:
@@ -231,12 +255,16 @@ class Assertions:
             record_of(task).handled = None
 
     def _were_awaited(self, error: BaseException) -> bool:
-        """The crash has cancelled the task that would have caught these."""
+        """Return whether all exceptions in ``error`` would have been caught by a task that the crash has cancelled."""
         awaited = {id(part) for each in self._awaited for part in parts_of(each)}
         return all(id(part) in awaited or isinstance(part, BaseExceptionGroup) for part in parts_of(error))
 
     def _may_be_caught_after(self, group: Any, error: BaseException) -> bool:
-        """A task group raises the error of a child at the end of its block, so no handler inside that block counts."""
+        """Return whether the program may catch ``error``, which a child of the task group ``group`` has raised.
+
+        A task group raises the error of a child at the end of its ``async with`` block, so no handler inside that block
+        counts.
+        """
         as_group = BaseExceptionGroup("unhandled errors in a TaskGroup", [error])
         return self._may_be_caught(as_group, group._parent_task, group)
 

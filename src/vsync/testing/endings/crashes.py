@@ -1,13 +1,19 @@
-"""Ends the tasks of a killed process. Python cannot stop a coroutine, so a kill cancels each task, and then counts.
+"""Ends the tasks of a killed process.
 
-A ``finally`` block runs, and may wait. But a loop may swallow the cancellation, or catch the error of a call that has
-replaced it. So a task is cancelled again whenever it exceeds a count: it waits a second time at one place, other than
-in the handling of a cancellation; it has made too many failed calls; or its process has run for too long. A task that
-survives too many of these cancellations is *parked*: it counts as cancelled, and never runs again.
+Python cannot stop a coroutine, so a kill cancels each task. A ``finally`` block then runs, and may wait. But a loop may
+swallow the cancellation, or catch the error of a call that has replaced the cancellation. So a task is cancelled again
+in any of these cases:
+
+- it waits a second time at the same place, other than while handling a cancellation;
+- it has made too many failed calls;
+- its process has run for too long.
+
+A task that survives too many of these cancellations is *parked*: it counts as cancelled, and never runs again.
 
 Suppose that an exception is leaving an ``async with`` block at the kill, and the end of the block waits for the
-network. A cancellation would replace it, and nobody would learn whether the program catches it. So the node dies first,
-and the cancellations come a moment later. Meanwhile only those tasks run that the exception passes through.
+network. A cancellation would replace the exception, and nobody would learn whether the program catches it. So the node
+dies first, and the cancellations come a moment later. Meanwhile, only the tasks through which the exception propagates
+may run.
 """
 
 from __future__ import annotations
@@ -67,7 +73,10 @@ class DeadProcess:
         self._is_hurried = False
 
     def unwind(self, bearing: Iterable[asyncio.Handle]) -> None:
-        """Let the exceptions in flight come out, and those that these callbacks may bear. Then ``cancel``."""
+        """Let the exceptions that are propagating in the killed process finish doing so, and then call ``cancel``.
+
+        ``bearing`` has the pending callbacks that may carry such an exception.
+        """
         self.is_unwinding, self._bearing = True, set(bearing)
         self._frozen = {*self._tasks}
         for task in filter(is_internal, [*self._tasks]):  # the end of a block may wait for it, or it reports the loss

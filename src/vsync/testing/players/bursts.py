@@ -1,7 +1,8 @@
-"""The entries of a journal, with a look ahead to the end of the present burst.
+"""Reads the entries of a journal, and looks ahead to the end of the present burst.
 
-A *burst* is what an application does from one input until it is idle again. Journals do not mark that, but their times
-show it. In a simulation, a step takes one iteration of the loop at most, so any longer gap is idleness.
+A *burst* is what an application does from one input until it is idle again. Journals do not record where a burst ends,
+but the times of their entries show it. In a simulation, a step takes at most one iteration of the loop, so any longer
+gap means that the application was idle.
 """
 
 from __future__ import annotations
@@ -68,11 +69,14 @@ class Bursts:
             before = entry
 
     def is_idle(self) -> bool:
-        """Whether the application had nothing to do when the head came."""
+        """Whether the recorded application had nothing to do when the next entry, ``head``, happened."""
         return self.head is not None and self._is_idle_between(self.last, self.head) and not self._was_paused(self.head)
 
     def _was_paused(self, head: Entry) -> bool:
-        """A process that was paused or blocked fires its timers late."""
+        """Return whether the gap before ``head`` came from a pause or a blocking call, rather than from idleness.
+
+        A process that was paused or blocked fires its timers late, so this looks for a late timer.
+        """
         late = self._began + head.seconds - self.drift_seconds
         near = self.within(head.seconds - self.last.seconds + self.drift_seconds)
         return any(type(each.what) is Fired and each.what.when < late for each in near)
@@ -91,7 +95,11 @@ class Bursts:
             yield entry
 
     def _at(self, index: int) -> Entry | None:
-        """Entries are also read inside the application's calls, which must not fail because the file is damaged."""
+        """Return the entry that is ``index`` places ahead, or None if the journal ends or is damaged there.
+
+        The error for a damaged file is stored instead of raised, because entries are also read inside the application's
+        calls.
+        """
         if index == len(self._ahead):
             try:
                 self._ahead.append(next(self._entries))

@@ -281,7 +281,10 @@ class ExactPlayer:
                 self.depart()
 
     def _has_extra_step(self, timer: int) -> bool:
-        """Whether a step has waited since this timer was set. If the recorded code had had it, it would have run."""
+        """Return whether a callback that was already pending when this timer was set has still not run.
+
+        If the recorded code had scheduled that callback too, it would have run by now. So the code has an extra step.
+        """
         return timer in self._steps_before and not self._steps_before[timer].cancelled()
 
     def _has_timer(self, number: int, when: float) -> bool:
@@ -304,7 +307,10 @@ class ExactPlayer:
         self._pairs.get(spawn, listener).notify(entry.what)
 
     async def _close_generator(self) -> None:
-        """The recorded generator may have been another node's, in a simulation. Then an empty task stands for it."""
+        """Start the task that closes a garbage-collected async generator, where the journal recorded such a task.
+
+        In a simulation, the recorded generator may have belonged to another node. An empty task then takes its place.
+        """
         if not self._generators:
             await asyncio.sleep(0)  # one that was collected in the last step is still on its way
         if not self._generators:

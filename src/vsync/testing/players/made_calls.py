@@ -1,4 +1,7 @@
-"""The calls of an application as its author knows them: one for each body, in words, and with the line that made it."""
+"""Describes the calls of an application as its author wrote them, each with the line that made it.
+
+A batch of multicasts is split, so that each message body is one call.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +49,7 @@ class Place(NamedTuple):
 
 
 class Source(NamedTuple):
-    """What has made a call: the ``place`` and the ``task`` of a ``MadeCall``."""
+    """Where a call was made: the line of the application, and the task, as in ``MadeCall``."""
 
     place: Place | None = None
     task: int = 0

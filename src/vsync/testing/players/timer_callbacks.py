@@ -1,4 +1,7 @@
-"""Tells the timers of asyncio's functions apart by their callbacks, which it finds out by calling those functions."""
+"""Distinguishes the timers that asyncio's functions set, such as ``sleep`` and ``wait_for``, by their callbacks.
+
+It learns each callback by calling the function.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,7 @@ class Timer(asyncio.TimerHandle):
 
 
 class _Probe:
-    """As much of an ``Inputs`` as it takes to be asked for a timer."""
+    """A minimal stand-in for ``Inputs``, which only records the callbacks of the timers that are set."""
 
     def __init__(self) -> None:
         self.loop = asyncio.get_running_loop()

@@ -44,7 +44,10 @@ class Diverged(VsyncError):
 
 
 class TolerantPlayer:
-    """The site of the node's own process. It cannot play spawned ones."""
+    """Plays a journal to an application whose calls may differ from the recorded ones.
+
+    It stands in for the site of the node's own process. It cannot play spawned processes.
+    """
 
     def __init__(self, reader: Reader, pairs: dict[int, CallPairs], on_sample: Callable[[Sample], None]) -> None:
         self._reader = reader
@@ -76,9 +79,10 @@ class TolerantPlayer:
         self._waiters.wake()
 
     async def reached(self, resumed: Resumed) -> None:
-        """Wait until the journal ends this work; not for long, since changed code may do more of it.
+        """Wait until the journal records the end of some awaited work, such as a disk write.
 
-        If a write ended at once, its task could number a request before another task's, and get the other's reply.
+        The wait is short, since changed code may do more such work than the journal has. But the work must not end at
+        once: its task could then number a request before another task does, and get that task's reply.
         """
         await self._wait_until(lambda: self._ended[resumed.name] >= resumed.number, OPTIONAL_CALL_SECONDS)
 
@@ -117,12 +121,20 @@ class TolerantPlayer:
         await asyncio.sleep(REQUIRED_CALL_SECONDS)
 
     def _kinds_in(self, call: calls.Multicast) -> list[str]:
-        """Return the kind of each body. If a late reply passed for a request, that could get its answer too early."""
+        """Return "reply" or "other" for each body in a multicast.
+
+        Replies are counted separately. If a late reply were taken for a request, the request could get its answer too
+        early.
+        """
         envelopes = map(envelope_in, bodies_in(call.bodies))
         return ["reply" if isinstance(each, Answer | Answers) else "other" for each in envelopes]
 
     async def _advance_to(self, when: float) -> None:
-        """In a burst, the application must not run. The time still passes, or its later timers would fire early."""
+        """Advance the clock to ``when``.
+
+        If the recorded application did not run during that time, the replayed one must not run either, so the clock
+        jumps. The time still has to pass, or later timers would fire early.
+        """
         if when <= self._loop.time():
             return
         if self._is_in_burst():

@@ -1,11 +1,12 @@
-"""Holders with no retry code add to a counter, in one session after the other. The sum has to be exact.
+"""A workload that checks that each write in a session takes effect exactly once.
 
-If every call added 1, a write that is applied twice could hide behind one of a lost session that is not applied at all.
-So each call adds an amount of its own. And an implementation could pass by losing every session at every fault, so a
-session may be lost only if its node, or the majority, was disturbed for long.
+Session holders without any retry code add to a counter, in one session after the other. The sum has to be exact. If
+every call added 1, a write that is applied twice could be hidden by a lost session's write that is not applied at all.
+So each call adds a different amount. An implementation could also pass by losing every session at every fault. So a
+session may be lost only if its node, or the majority, was disturbed for a long time.
 
 A call costs far more processor time than a quiet second. So the holders call in short bursts, all at the same time, and
-the drivers begin their faults during those.
+the drivers begin their faults during those bursts.
 
 Spec: SessionWrites.
 """
@@ -142,7 +143,10 @@ def new_amount(chance: Random) -> int:
 
 
 async def _hold_sessions(session: Session, counter: tools.Counter) -> None:
-    """Handle only the loss of a session, by opening the next one. Some are short, and so open or close in faults."""
+    """Call the counter in one session after the other, forever. The only error that is handled is a lost session.
+
+    Some sessions are short, so that sessions also open and close during faults.
+    """
     while True:
         bursts = session.chance.choice((2, 5, 200))
         try:
@@ -167,7 +171,10 @@ async def _call(session: Session, counter: tools.Counter, bursts: int) -> None:
 
 
 async def _next_burst(delay_seconds: float) -> None:
-    """The clock of an event loop is the same in all processes of a host."""
+    """Sleep until ``delay_seconds`` after the start of the next burst of calls.
+
+    The bursts of all processes coincide, because the clock of an event loop is the same in all processes of a host.
+    """
     await asyncio.sleep(BURST_SECONDS - asyncio.get_running_loop().time() % BURST_SECONDS + delay_seconds)
 
 
@@ -175,9 +182,10 @@ async def _next_burst(delay_seconds: float) -> None:
 
 
 def _check_sum(calls: Sequence[Operation]) -> Verdict:
-    """In the order of their results, each call continues from the result before it.
+    """Check that the counter's results account for each write exactly once.
 
-    A gap has to be the sum of writes whose outcome is unknown, and each of those fills only one.
+    Sorted by result, each call must continue from the result before it. A gap has to be the sum of writes whose outcome
+    is unknown, and each such write can fill only one gap.
     """
     name, total = "exactly-once writes", 0
     unknown = [each for each in calls if each.action == "add" and each.outcome != "ok"]
@@ -213,7 +221,10 @@ def _check_order(calls: Sequence[Operation]) -> Verdict:
 
 
 def _check_errors(operations: Sequence[Operation]) -> Verdict:
-    """Any other error than ``Excluded`` ends its process, which the drivers report."""
+    """Check that no holder of a session got ``Excluded``.
+
+    Other unexpected errors need no check here: they end the holder's process, which the drivers report.
+    """
     name = "errors of holders"
     if excluded := [each for each in operations if each.action == "excluded"]:
         return violated(name, "a holder gets Excluded, although its session should ride that out", excluded[:1])

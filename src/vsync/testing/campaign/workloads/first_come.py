@@ -1,4 +1,4 @@
-"""An entry that gives each seat to whoever asks first. A caller takes the first reply."""
+"""A workload in which a service gives each seat to whoever asks first, and callers accept the first reply."""
 
 from __future__ import annotations
 

@@ -35,7 +35,11 @@ class Replica:
 
 
 def complete(operation: Operation, intended: str, reply: tuple[str, Any]) -> str:
-    """End an operation with a reply (generation, result); another generation ignored it. Return the present one."""
+    """Record the outcome of an operation from a reply (generation, result), and return the reply's generation.
+
+    The operation has succeeded if the generation is ``intended``. Otherwise it has failed, since any other generation
+    of the state ignores it.
+    """
     generation, result = reply
     if generation == intended:
         operation.ok(result)

@@ -63,6 +63,10 @@ class Hosting(Logged, Generic[H]):
         return session.now() - last < STARVED_SECONDS
 
     async def turn(self, session: Session) -> None:
-        """Wait for one of the next ticks at which the service exists: unknown outcomes make a check expensive."""
+        """Wait for a randomly chosen tick at which the service exists.
+
+        A call while the service is down would have an unknown outcome, and such calls make the history expensive to
+        check.
+        """
         while not (await session.tick() and session.chance.random() < 0.4 and await session.node.lookup(self.SERVICE)):
             pass

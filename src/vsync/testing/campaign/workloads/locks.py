@@ -61,7 +61,10 @@ class Locks(Workload):
 
 
 async def work_timely(session: Session, steps: int) -> AsyncIterator[None]:
-    """Work in steps, and yield after each that ends on time: a process that was paused cannot know of a loss yet."""
+    """Simulate work under a lock in ``steps`` short sleeps, and yield after each sleep that ends on time.
+
+    A late sleep means that the process was paused, so it cannot know yet whether it has lost the lock.
+    """
     while (steps := steps - 1) >= 0 or not session.node.has_majority:  # then only an interruption ends the work
         due = session.now() + USE_SECONDS
         await asyncio.sleep(USE_SECONDS)

@@ -67,7 +67,7 @@ class Queues(Hosting[tools.Queue[str]]):
         return [check_mutual_exclusion(history), check_delivery(history)]
 
     async def _wait_until_empty(self, session: Session, queue: tools.Queue[str]) -> None:
-        """All producers wait for the queue to drain, so it does."""
+        """Poll the queue until it is empty. That does happen, because all producers wait in this way."""
         while True:
             await session.tick()
             with session.call("empty") as operation:
@@ -77,7 +77,10 @@ class Queues(Hosting[tools.Queue[str]]):
 
 
 def check_delivery(history: list[Operation]) -> Verdict:
-    """An empty queue has had all earlier jobs finished, and nobody works on a job that is known to be done."""
+    """Check that no job is lost, and that no job is handed out after it is known to be done.
+
+    A job is lost if the queue is seen to be empty although the job was put earlier and has not been finished.
+    """
     name = "delivery of jobs"
     finished: dict[str | int | None, Operation] = {}
     done: dict[str | int | None, Operation] = {}

@@ -46,13 +46,16 @@ class Logged(Workload):
         return set([{}, *(failed for _, failed in self._with_failed_disks())][-1])
 
     def may_stall(self) -> bool:
-        """The service may wait for an operator only if half of the disks have failed."""
+        """Return whether the service may wait for an operator, which it may only if at least half of the disks
+        failed.
+        """
         return 2 * len(self.failed_disks()) >= self.size()
 
     def checkable(self) -> list[Operation]:
-        """The history, up to the first damage that leaves no evidence of itself.
+        """Return the part of the history that must be durable: all before the first disk damage that nobody can detect.
 
-        That is the failure of all disks; or of half, with an outdated log and all members of its last view among them.
+        Damage is undetectable if all disks have failed. It is also undetectable if at least half have failed, and these
+        include an outdated log and all members of that log's last view.
         """
         views: dict[int, set[int]] = {}
         operations, size = list(self.history), self.size()
@@ -105,7 +108,7 @@ class _Elements:
 
 
 class _LargeElements(_Elements):
-    """Its snapshot is so large that a joiner prefetches it."""
+    """A set of elements whose snapshot is so large that a joiner prefetches it."""
 
     def checkpoint(self) -> tools.Snapshot:
         return tools.Snapshot([*super().checkpoint(), b" " * RECORD_BYTES])
