@@ -7,7 +7,7 @@ earlier one.
     {"do": "shorten", ...the same, "given": 2}                             ->  the frame of fewer moves that fail
     {"do": "grade", "exercise": "causal", "code": "..."}                   ->  as ``graded``
 
-What cannot be answered gives {"error": "..."}. Moves that cannot be made are skipped. Shortening leaves
+A request that cannot be answered gives {"error": "..."}. Moves that cannot be made are skipped. Shortening leaves
 the first `given` moves alone, with which a lab begins.
 """
 

@@ -1,6 +1,7 @@
-"""A counterexample of TLC as plain data, which a lesson's folder can keep, and as the viewer plays it.
+"""Converts a counterexample of TLC to plain data that a lesson's folder can store, and to the form that the viewer
+plays.
 
-What is kept is the run, and not its picture. So recorded checks get the look of the release that shows them.
+The stored data is the run, not its picture. So a recorded check is drawn in the style of the release that shows it.
 """
 
 from __future__ import annotations
@@ -35,7 +36,11 @@ ONE_ORDER: Final = "SteadyTotalOrderInv"
 
 
 def run_of(states: Sequence[State], violated: str, folder: Path) -> dict[str, Any]:
-    """The `run` and the checker's `violations`, if it has service events. It writes into the folder."""
+    """Return a counterexample as plain data, with the keys `run` and `violations`.
+
+    The result is empty if the counterexample has no service events. `folder` is used for the trace that the checker
+    reads.
+    """
     behaviour = Behaviour(variables=tuple(states[0]), states=tuple(states))
     by_state = [*events_by_state(behaviour, name="the counterexample")] if behaviour.has_histories else []
     if not (events := [event for each in by_state for event in each]):

@@ -1,4 +1,7 @@
-"""A disk outside the group, which fences: it refuses a write whose token is lower than one that it has seen."""
+"""A simulated disk outside the group, for the lessons on fencing tokens.
+
+It refuses a write whose token is lower than the highest token that it has seen.
+"""
 
 from __future__ import annotations
 

@@ -133,7 +133,10 @@ def _forward(passes_on: Function, plant: Planting) -> None:
 
 
 def _needless_copy(run: LessonRun) -> str:
-    """In a run whose senders all stay, no `Flush` needs a message."""
+    """Return a complaint if a flush has forwarded a message, or "" if none has.
+
+    This is for runs in which no sender fails, so that forwarding is never needed.
+    """
     assert run.narrator is not None
     for step in run.narrator.mechanism.entries:
         if isinstance(step, Packet) and step.topic == "flush" and step.has_message:

@@ -30,7 +30,10 @@ def trace_of(run: LessonRun) -> bytes:
 
 
 def record_of(run: LessonRun, *, as_checked: bool = False) -> Record:
-    """The run, to be drawn; or as the checker has seen it, to be explained."""
+    """Return the service events of a run as a ``Record``, for drawing.
+
+    With ``as_checked``, return the events as the checker saw them, for explaining a violation.
+    """
     trace = b"".join(map(encoded, [header_fields(Header()), *(run.checked_events if as_checked else run.events)]))
     return Record(e for e in TraceReader(io.BytesIO(trace), "the run") if isinstance(e, ServiceEvent))
 

@@ -60,7 +60,10 @@ class _Printed(io.TextIOBase):
         self.in_run = ""
 
     def shown(self, *, is_right: bool) -> str:
-        """Return what goes with the verdict. That on a wrong function is about the present run."""
+        """Return the output to show with the verdict: what the code printed while it was loaded, and in the latest run.
+
+        If the function is right and printed nothing in the latest run, the output of an earlier run is used.
+        """
         in_run = self.in_earlier_run if is_right and not self.in_run else self.in_run
         return _last_lines(self.at_load) + _last_lines(in_run)
 

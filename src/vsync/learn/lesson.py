@@ -146,7 +146,11 @@ class Lesson:
 
     @property
     def setting(self) -> Setting:
-        """What the steps may do: anything, except that nobody fails or joins if packets may overtake each other."""
+        """The number of sites, and the kinds of move that the steps of this lesson may make.
+
+        If any step lets packets overtake each other, no process may fail or join. Otherwise all other kinds are
+        allowed.
+        """
         overtakes = any("overtake" in step.items("allow") for step in self.steps)
         return Setting(sites=self.head.number("sites", 3, range(2, 6)), allows=KINDS[:1] if overtakes else KINDS[1:])
 
@@ -156,7 +160,10 @@ class Lesson:
         return attrs.evolve(self.setting, sites=starts[-1].number("sites", self.setting.sites, range(2, 6)))
 
     def pictured(self, setting: Setting, step: Section) -> Setting:
-        """The setting with what the picture of a step shows. Each key holds until a later step has it."""
+        """Return ``setting`` with the keys `show` and `value` that apply to a step, which say what its picture shows.
+
+        A key stays in force until a later step sets it again.
+        """
         sections = [self.head, *self.steps[: self.steps.index(step) + 1]][::-1]
         shows, value = (next((each for each in sections if key in each.keys), self.head) for key in ("show", "value"))
         for place, word in shows.located("show"):

@@ -1,4 +1,4 @@
-"""The model with which TLC checks a step on the specification.
+"""Builds the model with which TLC checks a student's change of a TLA+ definition in one step of a lesson.
 
 A step names a model, usually that of a planted bug, which is small. The bug is taken out. Such a model is just large
 enough to show its own bug, and a student makes other mistakes. So each further line of the key `model` adds a line to

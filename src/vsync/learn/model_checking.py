@@ -402,7 +402,11 @@ class _Edit:
         return f"the rule must begin with {head_of(self.rule)} ==, since the specification uses it so"
 
     def _unassigned(self, found: re.Match[str]) -> tuple[int, str]:
-        """Return the line that reads a variable's new value too early, or else the last, where its UNCHANGED is due."""
+        """Return a line number and a message for a rule that leaves a variable without a new value.
+
+        The line is the one that reads the new value too early. If there is none, it is the last line, where UNCHANGED
+        belongs.
+        """
         if found["read"] and (line := self.line_of(found["line"], found["module"])):
             return line, f"{found['read']}' is used before an earlier line has given it a value"
         names = found["read"] or found["names"]

@@ -1,8 +1,8 @@
-"""Checks WeakTotalOrder at each delivery, in a run in which nobody fails.
+"""Lets the checker report a violation of WeakTotalOrder at once, in a run in which nobody fails.
 
-That guarantee binds only survivors, so the checker waits for the next view to learn who they are. If nobody can fail,
-it binds all, as the order of uniform ABCASTs always does. So the checker is asked about those, and its answer is
-translated back. Nothing else sees the ABCASTs as uniform.
+That guarantee binds only survivors, so the checker normally waits for the next view to learn who they are. If nobody
+can fail, the guarantee binds all processes, just as the order of uniform ABCASTs always does. So this module shows the
+ABCASTs to the checker as uniform ones, and translates its answer back. Nothing else sees them as uniform.
 """
 
 from __future__ import annotations

@@ -1,4 +1,6 @@
-"""The files of the pages. Each step of a lesson is played here, so that it can be walked without any Python.
+"""Builds the files of the lessons' web pages.
+
+Each step of a lesson is played here in advance, so a student can go through the steps without any Python running.
 
 Spec: the definition of each action.
 """
@@ -130,7 +132,7 @@ def answers_of(lesson: Lesson) -> Iterator[tuple[Section, list[str]]]:
 
 
 def setting_of_any_moves(lesson: Lesson, step: Section) -> Setting:
-    """The setting in which a run opens that was saved when this step had another task."""
+    """Return a setting that allows any move of the lesson, for a run that was saved when this step had another task."""
     one_order = "lab" in step.keys and lesson.lab.setting.one_order
     return attrs.evolve(lesson.pictured(lesson.setting, step), one_order=one_order)
 
@@ -220,7 +222,10 @@ def _script(name: str, data: Callable[[], object]) -> bytes:
 
 
 def _html(prose: str) -> str:
-    """Paragraphs, lists, **terms** and `code`. All else stays text: HTML, links, and the backslashes of TLA+."""
+    """Render a lesson's Markdown as HTML, with only paragraphs, lists, emphasis and code spans.
+
+    Everything else stays plain text, such as HTML, links, and the backslashes of TLA+.
+    """
     from markdown_it import MarkdownIt  # only here: replaying a lesson's run needs this module, but no prose
 
     return str(MarkdownIt("zero").enable(["list", "emphasis", "backticks"]).render(prose))

@@ -208,7 +208,10 @@ def _links_together(entries: list[Entry]) -> list[Entry]:
 
 
 def _reasons(run: LessonRun) -> Iterator[tuple[int, tuple[str, ...]]]:
-    """Yield the lines of events with what lets them happen: an ABCAST's number, each `Ready`, or an exclusion."""
+    """Yield the line of each event that the picture explains, with short notes on why the event could happen.
+
+    A delivery gets its ABCAST's number, a view gets "has every Ready", and a crash may be marked as an exclusion.
+    """
     assert run.narrator is not None
     narrator, shows, arrived = run.narrator, run.setting.shows, set[tuple[str, str, str]]()
     senders = {event["message"]: event["process"] for event in run.events if event["event"] == "multicast"}

@@ -1,4 +1,4 @@
-"""Steps on the specification: one definition, explained line by line, which the student may change.
+"""The lesson steps that present a *rule*: one TLA+ definition, explained line by line, which the student may change.
 
 What TLC says about the definition and about the suggested changes is recorded in the lesson's folder, for pages that
 have no Java behind them. `vsync.learn.model_checking` asks TLC.

@@ -1,6 +1,7 @@
-"""The folder of a class: which learning platforms have named its entries, and whose each entry is.
+"""Reads the folder with the submissions of a class, and works out which student each entry belongs to.
 
-Each entry belongs to exactly one submission, or is listed as ignored, with the reason.
+Learning platforms encode the student in an entry's name, so this module also detects the platform. Each entry belongs
+to exactly one submission, or is listed as ignored, with the reason.
 """
 
 from __future__ import annotations
@@ -154,7 +155,10 @@ def _is_from_canvas(entries: list[_Entry]) -> bool:
 
 
 def _may_be_of_several(entries: list[_Entry], kind: Kind) -> bool:
-    """Whether several files are programs, and neither one usual name nor one script unites them."""
+    """Return whether these entries may come from several students, because more than one is a program.
+
+    That is not assumed if exactly one program has a usual name, or if there is a single script that may run the others.
+    """
     names = [entry.file for entry in _programs(entries, kind)]
     has_one_script = [entry.file for entry in entries].count(SCRIPT) == 1  # which may run any of the other files
     return len([name for name in names if name in kind.names] or names) > 1 and not has_one_script
@@ -178,7 +182,11 @@ def _rank(file: Path, name: str, kind: Kind) -> Rank:
 
 
 def _add_together(roster: Roster, entries: list[_Entry], kind: Kind) -> None:
-    """Make one submission of a student's files, from the latest attempt on that may have a program."""
+    """Add one student's entries to the roster as one submission.
+
+    Attempts before the latest one that may contain a program are ignored. If the grader could not choose among several
+    programs, each gets its own row instead.
+    """
     student = entries[0].student
     latest = max((entry.attempt for entry in entries if entry.may_be_program), default="")
     parts: dict[str, Path] = {}
@@ -216,7 +224,10 @@ def _are_rivals(entries: list[_Entry], parts: dict[str, Path], kind: Kind) -> bo
 
 
 def _add_apart(roster: Roster, entries: Sequence[_Entry]) -> None:
-    """Give a row to each of a student's entries that may be a program; or to the first, if none may."""
+    """Add each of a student's entries that may be a program as a submission of its own.
+
+    If no entry may be a program, the first one is added, so that the student still has a row.
+    """
     graded = [entry for entry in entries if entry.may_be_program] or entries[:1]
     for entry in entries:
         if entry in graded:
@@ -264,9 +275,10 @@ def unpack_class(archive: Path, target: Path) -> Path:
 
 
 def looks_like_a_class(source: Path, kind: Kind, reports: Path) -> bool:
-    """Return whether a folder or an archive has several entries with a program, and nothing of a student at its top.
+    """Return whether a folder or an archive seems to hold the submissions of a class, rather than of one student.
 
-    That would be a program with a usual name, or the manual that `vsync assignment` writes.
+    It does if several of its entries contain a program. But it counts as one student's if its top level has a program
+    with a usual name, or the manual that `vsync assignment` writes.
     """
     with tempfile.TemporaryDirectory(prefix="vsync-") as scratch, contextlib.suppress(InputError, EngineError, OSError):
         folder = unpack_class(source, Path(scratch, "class")) if is_archive(source) else source

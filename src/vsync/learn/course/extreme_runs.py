@@ -1,7 +1,7 @@
-"""Runs that exceed the constants that programs tend to have: sizes of buffers, numbers of tries, and timeouts.
+"""Runs that exceed the fixed limits that students' programs tend to have: buffer sizes, retry counts and timeouts.
 
-Wherever a protocol keeps something or waits for something, one run makes it keep much, and one makes it wait long.
-Such a run is hard to read, so each says what it is about.
+Wherever a protocol buffers something, one run makes it buffer a lot. Wherever a protocol waits, one run makes it wait
+for a long time. Such a run is hard to read, so each comes with an explanation of what it tests.
 """
 
 from __future__ import annotations
@@ -38,7 +38,11 @@ def _extreme(what: str, advice: str, nodes: int, *moves: Move) -> Extreme:
 
 
 def _outage(source: str, dest: str) -> tuple[Move, ...]:
-    """The first packet after it is lost too, so the whole pause until the next counts, however the two are aligned."""
+    """Return the moves that lose all packets from `source` to `dest` for a long time, and then one more packet.
+
+    Because of that last loss, the program's whole pause between two tries counts, however the tries align with the
+    outage.
+    """
     return Lose(source, dest, MS_MAX), Drop(source, dest)
 
 

@@ -1,4 +1,7 @@
-"""Plays the runs of a stage that do not depend on the seed: the scripted, the aimed, the timed and the extreme ones."""
+"""Plays the runs of a stage that do not depend on the seed.
+
+These come from `scripted_runs`, `vsync.conform.aimed`, `timed_runs` and `extreme_runs`.
+"""
 
 from __future__ import annotations
 

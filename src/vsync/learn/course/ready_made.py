@@ -1,6 +1,7 @@
-"""Notices a submission that lets vsync solve the exercise. The handouts name these parts, and no other costs points.
+"""Detects a submission that uses the parts of vsync that would solve the exercise for it.
 
-This keeps an honest student from a shortcut. It is no defence against one who copies or hides the code.
+The handouts name these parts, and using any other part costs no points. This keeps an honest student from a shortcut.
+It is no defence against a student who copies or hides the code.
 """
 
 from __future__ import annotations

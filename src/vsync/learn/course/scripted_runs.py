@@ -1,4 +1,4 @@
-"""The runs that every submission meets, whatever the seed: at least one for each case that a handout names.
+"""The runs that every submission gets, whatever the seed: at least one for each case that a handout names.
 
 Most are short and end in silence, since later traffic would repair what a wrong program has left undone. Students'
 protocols differ, so a case is also tried with other nodes in its roles, and with its fault at other packets.

@@ -68,7 +68,10 @@ class StoreCopy:
         return self._module(name) if self._is_own(name.partition(".")[0]) else importlib.import_module(name)
 
     def _is_own(self, name: str) -> bool:
-        """An installed module wins over a file of the same name, because the tests may need it too."""
+        """Return whether an import of this name refers to one of the student's files.
+
+        An installed module takes precedence over a file of the same name, because the tests may need that module too.
+        """
         if type(sys.modules.get(name)) is _ModuleProxy:
             return True
         own = self._find(name)

@@ -310,7 +310,10 @@ class _Run:
         return working
 
     async def _exclude_clients(self, cluster: Cluster) -> None:
-        """The first updates of two new clients take effect, but end with `Excluded`. One has an empty result."""
+        """Play a scenario in which the first updates of two new clients take effect, but their calls raise `Excluded`.
+
+        One of the updates has an empty result.
+        """
         self._note("new clients, with other names, take the places of a and c")
         self._new_clients(cluster, 4)
         working = await self._unanswered(cluster, a=("put", "x", ""), c=("append", "empty", ""))
@@ -325,9 +328,11 @@ class _Run:
         await self._in_turn(cluster, [("a", "get", "x"), ("b", "get", "empty")])
 
     async def _stay_down(self, cluster: Cluster) -> None:
-        """The nodes stay up, so each try fails at once, and a client that counts its tries runs out of them.
+        """Play a scenario in which all servers are down for a long time while clients keep calling.
 
-        The calls begin at different times, so a pause of much more than the patience is too long for one of them.
+        Only the applications are killed, and the nodes stay up. So each try fails at once, and a client with a limited
+        number of tries runs out of them. The calls begin at different times, so a client that pauses too long between
+        tries exceeds the time limit for one of them.
         """
         working = await self._unanswered(cluster, a=("append", "x"))
         self._note(f"all servers are killed for {LONG_OUTAGE_SECONDS} s")
@@ -341,7 +346,10 @@ class _Run:
         await self._finish(working)
 
     async def _lose_answers(self, cluster: Cluster) -> None:
-        """Updates are logged but not answered. Their clients try again after others have written, and after joins."""
+        """Play a scenario in which updates are logged, but their answers are lost.
+
+        The clients try again only after the servers have rejoined and other clients have written.
+        """
         working = await self._unanswered(cluster, a=("put", "x"), c=("append", "y", _ODD_TEXT * 60))
         self._note("the clients a and c are paused; all servers are killed, and start again")
         cluster.pause(4, only="application")
@@ -361,7 +369,11 @@ class _Run:
         await self._finish([self._start(cluster, name, ("get", "x"), ("get", "y")) for name in "ab"])
 
     async def _lose_updates(self, cluster: Cluster) -> None:
-        """Only the server that answers plain reads applies an update, and the service restarts without it."""
+        """Play a scenario in which only one server applies an update, and the service then restarts without that
+        server.
+
+        It is the server that answers plain reads, so a client may have read the update that is lost.
+        """
         answering = await cluster.run_at(5, _answering_server(cluster.nodes[5]))
         others = [number for number in SERVERS if number != answering]
         self._note(f"the servers {others[0]} and {others[1]} are paused, so only {answering} applies the next update")
@@ -405,7 +417,10 @@ class _Run:
                 raise _Broken(f"the state grows with the calls: {logged}, and had {sizes[0]:,} halfway", advice)
 
     async def _state_bytes(self, cluster: Cluster, server: int) -> int:
-        """A server that joins replaces its log by a checkpoint, which shows how large the state is."""
+        """Return the size of the service's state, as measured from one server's log.
+
+        The server is restarted first, because a server that joins replaces its log by a checkpoint of the state.
+        """
         self._note(f"server {server} is restarted")
         cluster.crash(server, only="application")
         cluster.start(server)
@@ -469,7 +484,10 @@ class _Run:
         return True
 
     async def _finish(self, tasks: list[asyncio.Task[None]]) -> None:
-        """Wait for these clients. The patience is for each call, and counts from now at the earliest."""
+        """Wait for these client tasks, and fail the run if one of their calls takes more than `PATIENCE_SECONDS`.
+
+        For a call that has already begun, that time counts from now.
+        """
         now = asyncio.get_running_loop().time
         began, pending = now(), set(tasks)
         while pending:

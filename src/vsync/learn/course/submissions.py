@@ -1,8 +1,8 @@
-"""One submission: copies it, chooses the file that is its program, and says how to build and run that.
+"""Prepares one submission: copies it, chooses the file that is its program, and works out how to build and run that.
 
-The program is the file with a usual name, such as `node.py`; or else the only source file that has the word which
-every solution needs; or else the only source file. `Rank` has this rule, and nothing else tells a program from other
-files. If it leaves several files, the submission is refused, since only the student knows which is meant.
+The program is the file with a usual name, such as `node.py`. Otherwise it is the only source file that contains a word
+which every solution needs, or else the only source file. `Rank` implements this rule, and nothing else decides which
+file is the program. If several files are left, the submission is refused, since only the student knows which is meant.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ class SeveralPrograms(BadSubmission):
 
 
 class Rank(enum.IntEnum):
-    """The claim of a file to be the program, strongest first."""
+    """How likely a file is to be the program of a submission. The most likely rank comes first."""
 
     USUAL_NAME = enum.auto()
     OTHER_CASE = enum.auto()  # as in Node.py
@@ -129,7 +129,10 @@ def _copy(source: Submission, target: Path, copier: Copier) -> None:
 
 
 def _open_archive(top: Path, kind: Kind, copier: Copier) -> None:
-    """Beside a program, an archive is a backup. Otherwise it is what the student has uploaded, and is extracted."""
+    """Extract the archive in a submission, if that archive is what the student has handed in.
+
+    An archive beside a program is taken for a backup, and left alone.
+    """
     ranks = _ranks(top, kind)
     if any(rank < Rank.SOURCE for rank in ranks.values()):
         return

@@ -1,4 +1,7 @@
-"""Runs that lose a packet just before one of the program's own timers fires, which may then not be set again."""
+"""Runs that lose a packet just before one of the program's own timers fires.
+
+They catch a program that then fails to set the timer again.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +12,11 @@ from vsync.learn.course.stages import Timed
 
 
 def last_packet(nodes: int, first: Multicast, last: Move, rounds: int, node: str = "n1") -> Timed:
-    """Each packet that the last move makes n1 or n2 send is lost in turn, just before a timer of that node fires."""
+    """Return runs in which `node` loses one of the packets that the move `last` makes it send, just before a timer
+    fires.
+
+    Each run loses a different packet. `node` is n1 or n2, and the packets are those to the other of the two.
+    """
     peer = "n2" if node == "n1" else "n1"
     endings = tuple((Drop(node, peer, skip), last) for skip in range(rounds))
     return Timed(Scenario(nodes, (first,)), node, rounds, endings)
