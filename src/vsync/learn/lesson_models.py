@@ -67,4 +67,7 @@ def without_its_bug(model: Model, models: Sequence[Model]) -> str:
         twin = attrs.evolve(own, constants=kept)
         if twin != own and twin.settings == right.settings:
             return twin.text()
-    raise InputError(f"cannot take the planted bug out of {model.name}, because it has no twin: name another model")
+    raise InputError(
+        f"cannot take the planted bug out of {model.name}, because no version without the bug is known: name "
+        "another model"
+    )

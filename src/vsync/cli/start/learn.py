@@ -37,8 +37,9 @@ DESCRIPTION = (
     "'vsync learn exercise' lists the programming exercises. 'vsync learn exercise NAME' writes NAME.py for you to "
     "fill in, and grades it when you run the command again.\n\n"
     "The server runs your exercises with your permissions, so it accepts requests only from your own computer, at a "
-    "secret address. That changes at each start: paste an older link to a run under 'All lessons', 'Open a saved run'. "
-    "Your work is kept in a file, ~/.local/share/vsync/lessons.sqlite on Linux. Delete it to start afresh."
+    "secret address. The address changes at each start. To open an older link to a run, paste it under 'All lessons', "
+    "'Open a saved run'. Your work is kept in a file, ~/.local/share/vsync/lessons.sqlite on Linux. Delete it to start "
+    "afresh."
 )
 EXIT_CODES = {
     0: "success; if a solution was graded, it is correct",
@@ -61,10 +62,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--port", type=int, default=0, metavar="N", help="the local port (default: any free one)")
     parser.add_argument("--export", type=Path, metavar="DIR", help="export the lessons as a static website")
     parser.add_argument("--pyodide", type=Path, metavar="DIR", help="with --export: bundle this copy of Pyodide")
-    parser.add_argument("--slides", type=Path, metavar="DIR", help="write an SVG for each step with new moves")
+    parser.add_argument(
+        "--slides", type=Path, metavar="DIR", help="write the pictures of the lessons as SVG files, for slides"
+    )
     parser.add_argument("--copy", type=Path, metavar="DIR", help="copy the sources of the lessons, to edit them")
     parser.add_argument("--lessons", type=Path, metavar="DIR", help="use the lessons in this directory")
-    parser.add_argument("--record", action="store_true", help="with --lessons: record what TLC says about their rules")
+    parser.add_argument(
+        "--record", action="store_true", help="with --lessons: store TLC's results for their TLA+ rules"
+    )
     parser.add_argument("--check", action="store_true", help="check that all lessons and their labs work")
 
 

@@ -105,7 +105,7 @@ class Copier:
     def _refuse_excess(self) -> None:
         if self._files > FILES_MAX or self._bytes > BYTES_MAX:
             limits = f"{FILES_MAX:,} files or {BYTES_MAX >> 20} MiB"
-            raise BadSubmission(f"the submission has more than {limits}: leave out what a build can make")
+            raise BadSubmission(f"the submission has more than {limits}: leave out the files that a build generates")
 
 
 def is_copied(name: str) -> bool:
