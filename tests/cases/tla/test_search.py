@@ -162,11 +162,11 @@ def test_a_failure_of_a_rule_that_draws_its_own_values_is_shrunk_and_confirmed(s
 
 
 def test_the_search_remembers_only_so_many_marks(monkeypatch):
-    monkeypatch.setattr(chooser, "MARKS_MAX", 10)
+    monkeypatch.setattr(chooser, "MILESTONES_MAX", 10)
     explorer = chooser.Explorer(50)
     for number in range(100):
         chooser.Chooser(explorer, b"", 1, 0).note(chooser.Move(0, (number,)), (), number, [("Send", number)])
-    assert len(explorer._ways) == 10
+    assert len(explorer._prefixes) == 10
 
 
 def test_one_module_has_all_imports_of_the_internals_of_hypothesis():

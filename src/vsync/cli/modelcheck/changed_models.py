@@ -44,7 +44,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     own_models.refuse_failure(model, result.tlc, arguments, terminal)
     if result.tlc.verdict is not TlcVerdict.HOLDS:
         return own_models.report([result], arguments, terminal)
-    notes = [*_on_counts(stored, result.tlc), *_on_cases(result, result.tlc)]
+    notes = [*_on_counts(stored, result.tlc), *_notes_on_missed_cases(result, result.tlc)]
     return own_models.report([attrs.evolve(result, reasons=())], arguments, terminal, notes)
 
 
@@ -101,7 +101,7 @@ def _on_counts(stored: Model, tlc: TlcResult) -> Iterator[str]:
         yield f"Without the change, {stored.name} has {stored.states} states."
 
 
-def _on_cases(result: ModelResult, tlc: TlcResult) -> Iterator[str]:
+def _notes_on_missed_cases(result: ModelResult, tlc: TlcResult) -> Iterator[str]:
     """Yield a note for each premise or case that `models.toml` expects the model to reach, and that it missed.
 
     A last note names the premises that were not looked for.

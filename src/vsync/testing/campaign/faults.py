@@ -200,11 +200,11 @@ class Faults(Injector):
 
     async def slow_disk(self) -> None:
         """The disk of one node takes long for each write."""
-        await self._sicken("slow disks", SlowDisk(self._victim(), self.chance.choice((0.3, 2))))
+        await self._impair_disk("slow disks", SlowDisk(self._victim(), self.chance.choice((0.3, 2))))
 
     async def full_disk(self) -> None:
         """Something else fills the disk of one node."""
-        await self._sicken("full disks", FillDisk(self._victim()))
+        await self._impair_disk("full disks", FillDisk(self._victim()))
 
     # -- Processes that run, but too slowly -----------------------------------------------------
 
@@ -373,7 +373,7 @@ class Faults(Injector):
         await asyncio.sleep(self.chance.uniform(1, 2) if take_turns else 0)
         self._release(*late)
 
-    async def _sicken(self, name: str, fault: SlowDisk | FillDisk) -> None:
+    async def _impair_disk(self, name: str, fault: SlowDisk | FillDisk) -> None:
         """Make one node's disk slow or full for a while, and check that the other nodes keep serving.
 
         A node that cannot store a vote is blocked, or exits. So the node is started again afterwards if necessary.
