@@ -68,6 +68,6 @@ def without_its_bug(model: Model, models: Sequence[Model]) -> str:
         if twin != own and twin.settings == right.settings:
             return twin.text()
     raise InputError(
-        f"cannot take the planted bug out of {model.name}, because no version without the bug is known: name "
-        "another model"
+        f"cannot take the planted bug out of {model.name}, because it has no twin (a version without the bug): "
+        "name another model"
     )

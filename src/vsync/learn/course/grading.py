@@ -195,9 +195,8 @@ def _check_commands(sandbox: Sandbox, commands: Sequence[str]) -> None:
     """Raise MissingCompiler if a program needs a command that only the sandbox lacks: it is not the student's fault."""
     for command in filter(sandbox.lacks, commands):
         raise MissingCompiler(
-            f"the program needs {command}, but the sandbox can run that command only if it is installed in "
-            "/usr. Install it there, "
-            "or pass --unconfined to grade without the sandbox"
+            f"the program needs {command}, but the sandbox can run that command only if it is installed in /usr. "
+            "Install it there, or pass --unconfined to grade without the sandbox"
         )
 
 
