@@ -29,8 +29,7 @@ Exercises in code and on the specification:
 - `exercises` puts a student's function in place of a protocol's decision or a checker; the templates are in `tasks/`.
 - `grading` runs that function on prepared and random schedules, and `loop_limit` stops its endless loops.
 - `rules` presents a TLA+ definition that the student may change, `model_checking` checks the change with TLC on
-  the small model of `lesson_models`, and `counterexamples` draws what TLC finds. `comparison` then compares a change
-  that has passed with the lesson's own rule, in random runs of a larger model.
+  the small and the larger model of `rule_models`, and `counterexamples` draws what TLC finds.
 
 Grading cannot look at violations alone. If A multicasts a message and the student's function never lets anybody deliver
 it, no safety guarantee is broken. So a function also fails if the members get less far than they do with the right

@@ -1,12 +1,12 @@
 """Has TLC check a student's change of one definition of the specification.
 
-`vsync.learn.lesson_models` makes the model, which is small, and checks the guarantees that the rule is for.
+`vsync.learn.rule_models.lesson_models` makes the model, which is small, and checks the guarantees that the rule is for.
 
 That alone would accept a rule that never lets anything happen, such as `Deliverable(...) == FALSE`. So a step also
 names states that must stay reachable, and the same run of TLC watches for them.
 
 A small model also accepts some wrong rules, whose harm needs more processes or messages than it has. So a rule that
-passes is then compared with the lesson's own rule, by `vsync.learn.comparison`.
+passes is then compared with the lesson's own rule, by `vsync.learn.rule_models.comparison`.
 """
 
 from __future__ import annotations
@@ -24,10 +24,10 @@ import attrs
 
 from vsync.errors import EngineTimeout, InputError
 from vsync.files.locate import module_folders, spec_directory
-from vsync.learn.comparison import LESSON, STUDENT, compared, head_of, is_action, larger_model, version_of
 from vsync.learn.counterexamples import run_of
 from vsync.learn.lesson import Lesson
-from vsync.learn.lesson_models import OF_STEP, named_in, written_model
+from vsync.learn.rule_models.comparison import LESSON, STUDENT, compared, head_of, is_action, larger_model, version_of
+from vsync.learn.rule_models.lesson_models import OF_STEP, named_in, written_model
 from vsync.learn.rules import FORMAT, UNDECIDED, Rule, definition_of, module_of
 from vsync.modelcheck.catalog.digests import model_digests
 from vsync.modelcheck.catalog.findings import described_steps

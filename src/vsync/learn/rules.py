@@ -41,7 +41,7 @@ NOT_COMPARED: Final = (
 class Rule:
     """A definition, such as `Flush!Confirm`; the model that checks it; its lines with their explanations; and changes.
 
-    `model` is a description for `vsync.learn.lesson_models`.
+    `model` is a description for `vsync.learn.rule_models.lesson_models`.
     Each change is the text that it replaces, its replacement, and the whole definition that results. `whys` has what
     the lesson says about the result of each. `reach` has the states that must stay reachable, each as a formula and in
     words.

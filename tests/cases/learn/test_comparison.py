@@ -12,10 +12,10 @@ from support.student import served_lessons, student_at
 from vsync.errors import EngineTimeout
 from vsync.files.locate import spec_directory
 from vsync.learn import model_checking
-from vsync.learn.comparison import compared, larger_model
 from vsync.learn.lesson import Lesson
-from vsync.learn.lesson_models import named_in
 from vsync.learn.pages import steps_of
+from vsync.learn.rule_models.comparison import compared, larger_model
+from vsync.learn.rule_models.lesson_models import named_in
 from vsync.learn.rules import Rule, definition_of
 from vsync.modelcheck.catalog.models import load_models
 
@@ -59,7 +59,7 @@ def test_a_rule_that_differs_is_undecided_although_the_small_model_finds_no_harm
 @pytest.mark.java
 def test_a_rule_that_says_the_same_in_other_words_holds(monkeypatch):
     """A few runs keep this test short. The long tests make all of them."""
-    monkeypatch.setattr("vsync.learn.comparison._SHARE_OF_RUNS", 90)
+    monkeypatch.setattr("vsync.learn.rule_models.comparison._SHARE_OF_RUNS", 90)
     found = checked(SELECTS)
     assert found["verdict"] == "holds"
     assert found["sentence"].endswith("agrees with the lesson's in random runs of a larger system.")

@@ -16,9 +16,9 @@ from vsync.errors import InputError
 from vsync.files.locate import spec_directory
 from vsync.learn.counterexamples import with_playback
 from vsync.learn.lesson import Lesson
-from vsync.learn.lesson_models import without_its_bug, written_model
 from vsync.learn.model_checking import model_checked, recording_of
 from vsync.learn.pages import steps_of
+from vsync.learn.rule_models.lesson_models import without_its_bug, written_model
 from vsync.learn.rules import Rule, recorded_in
 from vsync.modelcheck.catalog.models import load_models
 from vsync.modelcheck.tla.configurations import Configuration
