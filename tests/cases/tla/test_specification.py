@@ -153,9 +153,9 @@ def test_python_values_are_those_that_the_manual_lists(bank):
         (("Pay", {"n": "one"}), 'cannot tell whether n = "one" is in its set'),
         (("Pair",), "cannot be taken apart"),
         (("Faulty",), r"TLC cannot evaluate the step Faulty: .*Head.* \(Bank.tla, line 16\)"),
-        (("Pay", {"n": 0.5}), "has nothing like 0.5"),
+        (("Pay", {"n": 0.5}), "0.5 has no equivalent in TLA"),
         (("Pay", {"n": 2**31}), "does not fit"),
-        (("Pay", {"n": {Name.ada: 1, "ada": 2}}), "one key twice"),
+        (("Pay", {"n": {Name.ada: 1, "ada": 2}}), "two keys that are equal"),
     ],
 )
 def test_a_mistake_in_a_step_is_no_verdict(bank, step, words):
