@@ -519,8 +519,9 @@ def one_logged(s: State, v: Term, updates: Set) -> Formula:
 
 
 def majority_logged(s: State, v: Term, updates: Set) -> Formula:
-    """A majority of the nodes with a copy of the log has logged `updates` in view v, and the watermark has reached
-    v.
+    """A majority of the nodes with a copy of the log has logged `updates` in view v.
+
+    The watermark must also have been raised to v.
     """
     return exists(Q, Q)(
         lambda q, holders: And(

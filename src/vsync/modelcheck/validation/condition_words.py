@@ -85,10 +85,9 @@ class ConditionTeller:
     names_sender: bool = False
 
     def missing_packet(self, obstacle: Obstacle) -> MissingPacket | None:
-        """Returns the missing packet, if the false condition `obstacle` says that the step's packet is not in its
-        channel.
+        """Returns the packet that the step receives although it is not in its channel.
 
-        Returns None for any other condition.
+        Returns None if the false condition `obstacle` is about anything else.
         """
         return _missing_packet(obstacle, self.values, names_sender=self.names_sender)
 
