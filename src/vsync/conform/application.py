@@ -375,10 +375,13 @@ class Application:
                 yield Breach("SafeLiveness", f"{sender.name} never reports {message} as safe")
 
     def _witness(self, message: str) -> str:
-        """Return a node that has delivered ``message``, and so obliges all other nodes to deliver the message too.
+        """Return a node whose delivery of ``message`` obliges all other nodes to deliver the message too.
 
-        This matters if the sender has crashed. The result is empty if there is no such node. It is always empty at the
-        levels with view changes, where the views decide who must deliver a message.
+        This matters if the sender has crashed. Normally only the delivery by a running node counts. For a uniform
+        multicast, the delivery by any node counts.
+
+        The result is empty if there is no such node. It is always empty at the levels with view changes, where the
+        views decide who must deliver a message.
         """
         if self._settings.reaches("views"):
             return ""

@@ -399,8 +399,11 @@ class LogRun(Engine):
     def _is_progress_due(self) -> bool:
         """Return whether the harness may demand progress from the cluster.
 
-        A majority must be running in every configuration that any node may be in. Also, no node may be running that
-        could have been removed without the harness's knowledge, since such a node can disturb the others.
+        A majority must be running in every configuration that any node may be in.
+
+        Suppose that a request to remove a node was refused, and that the run has duplicated a packet. A copy of the
+        request may have removed the node after all, and a removed node can disturb the others. So the result is False
+        in such a run.
         """
         if "Progress" in self.settings.without:
             return False

@@ -30,7 +30,7 @@ Line = tuple[ServiceEvent, dict[str, Any] | None]
 
 
 class Outline:
-    """The service events of a trace, stored compactly as arrays of integers. Make one with `of_file` or `of_record`.
+    """All or some service events of a trace, stored as arrays of integers. Make one with `of_file` or `of_record`.
 
     Attributes:
         lines: The lines of the events, in order.
