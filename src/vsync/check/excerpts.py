@@ -118,9 +118,12 @@ def _whole(spans: list[Span], restates_views: bool) -> Iterator[Span]:
 def in_alternate_views(spans: Sequence[Span]) -> Iterator[list[Span]]:
     """Splits `spans` into two lists, which have alternate views: for example views 5 and 7, and views 6 and 8.
 
-    Each list is meant for an excerpt of its own. Suppose that a log has all of views 5 and 7, but a gap in view 6. A
-    single excerpt would contain that log's install of view 6, which ends view 5. The gap would then hide the messages
-    of view 6 again. In an excerpt without view 5, the log does not have that install.
+    A span is the part of one process's log that lies in one view. The caller checks each list separately, so that a
+    log's gap in one view cannot hide a violation in that view among the other logs.
+
+    Suppose that A's log is complete in view 5, but has a gap in view 6. A check of view 5 needs A's install of view 6,
+    which ends view 5. A check of view 6 must leave out that install, or A's gap would hide the messages of view 6. So
+    the two views cannot be checked together.
     """
     numbers = sorted({span.view.id for span in spans} - {0})
     for half in filter(None, ({*numbers[::2]}, {*numbers[1::2]})):

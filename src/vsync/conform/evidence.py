@@ -213,7 +213,9 @@ def model_of(result: RunResult, *, is_for_picture: bool = False) -> Model:
 
 
 def saved_model(trace: Path, header: Header) -> Model:
-    """Return the data from which a saved run is listed: its events and packets, with the violation highlighted.
+    """Load a saved run, so that its steps can be printed.
+
+    The resulting `Model` has the run's events and packets, with the violation highlighted.
 
     Raises InputError unless the run's `steps.jsonl` is in the same folder as the trace.
     """

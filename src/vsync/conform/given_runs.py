@@ -77,11 +77,13 @@ def replayed(
     tests_reset: bool = False,
     tries: int = 1,
 ) -> RunResult:
-    """Play a recorded scenario in new processes, and return the run.
+    """Play a recorded scenario against new processes of the program ``command``, and return the run.
 
-    The scenario may include moves that do not apply, as it did when it was recorded. A run that passes is played again,
-    up to ``tries`` times in all. With ``tests_reset``, the scenario is finally repeated in the same processes, which
-    reveals state that survives a reset.
+    A move that is impossible when its turn comes is skipped, just as in the recorded run.
+
+    The scenario is played up to ``tries`` times, and the first run that fails is returned. If all runs pass and
+    ``tests_reset`` is true, the scenario is also repeated without restarting the processes. This reveals state that the
+    program's `reset` fails to clear.
     """
     with Processes(words_of(command), settings.memory_mib) as nodes:
         for _ in range(tries):

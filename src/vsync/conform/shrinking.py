@@ -239,10 +239,13 @@ def _without_beginning(result: RunResult) -> Iterator[Scenario]:
 
 
 def _with_first_leader(result: RunResult) -> Iterator[Scenario]:
-    """Yield variants of a log's scenario that skip the initial moves which may only serve to change the leader.
+    """Yield shorter variants of a failing scenario, in which the log keeps its first leader for longer.
 
-    All moves up to a `Commit` at chosen nodes are replaced by one plain `Commit`, since the failure may occur with the
-    first leader too. Without those moves, later elections get different random numbers, so several seeds are tried.
+    A scenario often begins with moves that only serve to elect another leader, and that end with a `Commit` at
+    particular nodes. The failure may occur with the first leader too. So a variant replaces this whole beginning by one
+    `Commit`, which any member may serve.
+
+    Without the dropped moves, later elections get different random numbers. So several seeds are tried.
     """
     scenario = applied(result)
     for seed in _SEEDS:

@@ -97,7 +97,10 @@ def ignored_when_joined(header: Header) -> list[str]:
 
 
 def unknown_when_joined(header: Header) -> list[str]:
-    """Returns the unknown fields in the headers of the logs from which a trace was joined."""
+    """Returns the names of the header fields that vsync did not recognize when it joined several logs into this trace.
+
+    `header` is the header of the joined trace.
+    """
     return [phrase[len(_UNKNOWN) : -1] for phrase in ignored_when_joined(header) if phrase.startswith(_UNKNOWN)]
 
 

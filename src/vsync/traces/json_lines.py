@@ -61,9 +61,13 @@ class JsonLines:
             yield from self._chunks_of(done, data)
 
     def rows(self, decoder: RowDecoder) -> Iterator[tuple[int, list[Row], list[dict[str, Any]]]]:
-        """Yields the remaining lines in batches of structs (rows), as (first line number, rows, JSON objects).
+        """Decodes the remaining lines, and yields them in batches.
 
-        The list of JSON objects is empty if the rows have all the fields of their lines, which is the fast case.
+        Each batch is a tuple of three things:
+
+        1. The number of the batch's first line.
+        2. A `Row` for each line. A `Row` is a struct with a fixed set of fields, which is fast to decode.
+        3. A dict for each line, with all its JSON fields. This list is empty if the structs already have every field.
         """
         for done, data in self._blocks():
             if _is_within_limits(data) and (rows := decoder.of_lines(data)):

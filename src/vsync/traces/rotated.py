@@ -102,10 +102,10 @@ def has_parts(header: Header) -> bool:
 
 
 def restates_views(header: Header) -> bool:
-    """Returns whether this trace may log a view again, some time after the process really installed it.
+    """Returns whether the trace with this header may have install events that only repeat a process's current view.
 
-    A rotated file does so at its beginning. So if a log begins late, its first install need not be the start of that
-    view.
+    For example, a rotated log file begins with such an event. The process really installed the view earlier, and may
+    have delivered messages in it since. So a checker must not take the event for the beginning of the view.
     """
     return has_parts(header) or ENDING_EARLY in header.configuration or RESTATES in header.configuration
 

@@ -273,9 +273,10 @@ class Observation:
 
 
 class Histories:
-    """An index of the events so far, by process and by message, for one group or for all groups together.
+    """An index of the events that have been checked so far, by process and by message.
 
-    The object for a group is given `whole`, which is the object for all groups together.
+    There is one index for each group, and one for all groups together. In the index of a single group, the attribute
+    `whole` refers to the index for all groups. Otherwise `whole` is None.
     """
 
     def __init__(self, whole: "Histories | None" = None) -> None:

@@ -92,12 +92,16 @@ def unless_vacuous(verdict: Verdict, operations: Iterable[Operation], *actions: 
 
 
 def unless_lacking(verdict: Verdict, operations: Iterable[Operation], lack: str) -> Verdict:
-    """Return ``verdict``, but change "holds" to "undecided" if the history has no evidence.
+    """Return ``verdict``, but change "holds" to "undecided" if the history never put the property to the test.
 
-    ``lack`` says why the history has no evidence. It is empty if the history has some.
+    For example, mutual exclusion holds trivially if nobody ever acquired the lock. ``lack`` says what the history is
+    missing, and is empty if nothing is missing.
 
-    The verdict stays unchanged while an operation is in flight in a simulation, because evidence may still come. It
-    also stays unchanged inside ``evidence_optional``, which only records the ``lack``.
+    While an operation is in flight in a simulation, the verdict stays unchanged, because the operation may still
+    succeed.
+
+    A caller that checks many runs together can use ``with evidence_optional()``. Inside that block, the verdict stays
+    unchanged too, and ``lack`` is only recorded for that caller.
     """
     if evidence := _EVIDENCE.get():
         evidence.note(verdict.property, lack)

@@ -41,14 +41,9 @@ class _Stretch(NamedTuple):
 class ViewDelivery:
     """Finds, view by view, the messages that a process lacks, or delivers in the wrong view or order.
 
-    Sets of messages are stored as *stamps* in arrays with an entry for each message. Each view, and each temporary set,
-    gets a new stamp, which is greater than all earlier stamps. So no array is ever cleared. The views of the current
-    group have the stamps from `start` on, and a smaller entry means "not in this group".
-
-    - `sent_in`: the stamp of the view in which the message was multicast.
-    - `delivered_in`: the stamp of the last view, among those scanned so far, in which it was delivered.
-    - `safe_in`: `start`, if it was reported as stable in this group.
-    - `stamped`: the stamps for the temporary set of `_new`.
+    For speed, sets of messages are stored in arrays that have one integer for each message. Each set gets a new,
+    greater number, called its *stamp*. A message belongs to a set if its array entry equals the set's stamp. So no
+    array ever has to be cleared.
     """
 
     def __init__(
@@ -66,11 +61,13 @@ class ViewDelivery:
         self.is_gbcast = order.flags(GBCAST)
         self.is_ordered = order.flags(GBCAST, UNIFORM)  # these messages are ordered within their view
         self.has_ordered = 1 in self.is_ordered
-        self.delivered_in = [0] * len(normalized.route)
+        self.delivered_in = [0] * len(normalized.route)  # by message: the stamp of the last scanned view to deliver it
+        # By message: `sent_in` has the stamp of the view in which it was multicast. `stamped` has the stamps of the
+        # temporary sets of `_new`. `safe_in` equals `start` if the message was reported as stable in this group.
         self.sent_in, self.stamped, self.safe_in = (array("I", [0]) * len(normalized.route) for _ in range(3))
         self.cases: defaultdict[str, int] = defaultdict(int)  # in the present group
         self.stamp = 0  # the greatest stamp in use
-        self.start = 0
+        self.start = 0  # the stamp of this group's first view; a smaller array entry means "not in this group"
         self.group, self.view = "", 0  # the group and the number of the view that are being scanned
         self.in_view: dict[int, array[int]] = {}  # by the stamp of a view: the messages delivered in it, each once
 

@@ -99,7 +99,12 @@ class Aiming(Faults):
             self._watch(Wait(min(ms, MS_MAX)), eagerness=0)
 
     def _follow(self, step: Step, signature: Signature) -> None:
-        """Record the kind of a step for later runs, and remember the step's node if it acts like a leader."""
+        """Observe one step of the program, in order to guess which node is the leader.
+
+        A node is taken for the leader if a packet or a timer makes it send to several nodes. ``signature`` summarizes
+        the step's input and outputs. The base class records the signature, so that later runs can start from rare
+        steps.
+        """
         super()._follow(step, signature)
         if TO_SEVERAL in signature[1] and not is_request(signature):
             self._leader = step.node

@@ -181,9 +181,11 @@ class Knowledge:
     def should_save_prefix(self, behaviour: Hashable, steps: int) -> bool:
         """Return whether to save the moves that led to ``behaviour``, so that later runs can start from there.
 
-        The moves are saved if at most a quarter of the runs have shown the behaviour, and this run has reached it
-        sooner than the moves saved so far. ``steps`` is the number of steps that this run needed. If no moves are saved
-        yet, the limit is twice the length of an average run.
+        ``steps`` is the number of steps that the current run needed to show the behaviour. Two conditions must hold:
+
+        - The behaviour is rare: at most a quarter of the runs have shown it.
+        - The current run needed fewer steps than the run whose moves are already saved for the behaviour. If no moves
+          are saved yet, ``steps`` must be less than twice the length of an average run.
         """
         if 4 * self._seen.get(behaviour, 0) > self._runs:
             return False

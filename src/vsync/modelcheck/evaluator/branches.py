@@ -184,10 +184,17 @@ class Branches:
 
 
 class _Pruning:
-    """Decides which parts of the relation's tree have to be evaluated piece by piece ("opened") for one branch.
+    r"""Decides which subformulas of the next-state relation must be taken apart in order to evaluate one use of an
+    action.
 
-    A part is opened if it contains the action, a quantifier that binds a requested argument, or a part that is counted
-    for coverage. `sources` maps the action and those quantifiers to the names that they supply.
+    TLC normally evaluates a subformula as a whole. We take a subformula apart ("open" it) if it contains any of these:
+
+    - The action itself.
+    - An `\E` whose variable the test names as an argument, such as m in `\E m \in msgs : Receive(m)`.
+    - A subformula that is counted for coverage.
+
+    `sources` maps each such `\E` to the names of the arguments that it binds. It maps the action to the placeholder
+    `_ACTION`.
     """
 
     def __init__(self, action: str, sources: Mapping[Part, set[str]], lineages: Mapping[Part, Lineage]) -> None:

@@ -240,7 +240,10 @@ def lose(s: State, n: Term) -> Step:
 def is_live(s: State, v: Term, *others: Term) -> Formula:
     """The group that had view v is still running, and has not restarted since.
 
-    This is a condition for raising the watermark, because an excluded node cannot complete a raise.
+    This is a guard of `raise_watermark`, the action that stores v in the cluster as the service's latest logged view. A
+    group that has ended cannot store its view, because an excluded node cannot change a watermark.
+
+    `others` is unused. It lets all guards of that action take the same arguments.
     """
     return s.live(v)
 

@@ -190,7 +190,11 @@ def _require_distinct_names(proof: Proof) -> None:
 
 
 def _whether_run(system: Proof) -> Question:
-    """Return the question whether the example run `system.run` can be taken step by step from the initial state."""
+    """Build the solver query that checks that the actions of a proof can really happen.
+
+    A proof would be vacuous if its actions were never enabled. So `system.run` lists a sequence of actions, which
+    includes each action at least once. The query asks whether this sequence is possible from the initial state.
+    """
     actions = {action.operator: action for action in system.actions}
     missing = actions.keys() - set(system.run)
     assert not missing, f"the run of {system.name} does not take {sorted(missing)}"

@@ -289,7 +289,11 @@ def _module(batch: Sequence[_Sequence]) -> str:
 
 
 def _written_sequence(sequence: _Sequence, processes_max: int) -> str:
-    """Returns a trace as a TLA+ record, with numbers for names, and with separate lists of views and addresses."""
+    """Returns the text of a TLA+ record that describes a trace to TLC.
+
+    The names of processes, groups and messages are replaced by integers. Each distinct view or address is written only
+    once, in the field `views` or `addresses`, and the events refer to it by its index.
+    """
     numbers = _Numbers(processes_max=processes_max, view_numbers=_small_view_numbers(sequence))
     groups = ", ".join(str(numbers.group(name)) for name in sequence.groups)
     events = ",\n".join(_written(placed, numbers) for placed in sequence.events)

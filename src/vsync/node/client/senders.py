@@ -34,10 +34,12 @@ class Senders:
         self._loop = asyncio.get_running_loop()
 
     async def wait(self, to: To) -> None:
-        """Wait until the current task may multicast to these destinations.
+        """Wait until backpressure allows the current task to multicast to the destinations ``to``.
 
-        This also returns if the task would otherwise wait for ever, because it is the reader that causes the
-        backpressure. It always yields to the event loop at least once.
+        The call always yields to the event loop at least once.
+
+        Suppose that the backpressure is caused by unread events that this very task has to read. Waiting would be a
+        deadlock, so the call returns despite the backpressure.
         """
         task, ticket = asyncio.current_task(), next(self._tickets)
         if not self._will_wake:

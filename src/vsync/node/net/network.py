@@ -260,9 +260,10 @@ class Network:
         return not is_loopback(settings.address)
 
     def key_mismatch(self) -> str:
-        """Return a phrase for an error message, which says how another node's key may differ from this node's.
+        """Return the words with which an error message suggests that two nodes do not share the same secret key.
 
-        It explains why the other node may be closing new connections without an answer.
+        The words describe the other node: "has another key", or "requires a key and this node has none". Either would
+        explain why the other node closes new connections without an answer.
         """
         return "has another key" if self.keys.fingerprints else "requires a key and this node has none"
 

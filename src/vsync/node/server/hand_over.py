@@ -73,7 +73,11 @@ class HandOverRecorder:
         self._listener.notify(notice)
 
     def submitted(self, call: calls.Call) -> None:
-        """Record in the trace a call by which the process hands over a saved state, or stops reading a group."""
+        """Observe a call from the process to its site, and record in the trace what TLC needs to know about the call.
+
+        If the process sends its state for a joiner, a digest of the state is recorded, for comparison with what the
+        joiner receives. If the process leaves a group without reading the remaining events, this is recorded too.
+        """
         match call:
             case calls.Join(group):
                 self._joins[group] = call

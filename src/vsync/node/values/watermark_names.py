@@ -83,10 +83,13 @@ def removals_in(watermarks: Mapping[str, int]) -> list[int]:
 
 
 def doubts_about(watermarks: Mapping[str, int]) -> dict[str, int]:
-    """Return the watermarks to raise in order to flag the last recorded view of each logged service as unreliable.
+    """Return new watermarks which record that the stored view numbers of the logged services may be out of date.
 
-    This is for a cluster that has lost so many disks that a later view may have been forgotten. A service's flag lapses
-    when the watermark of its view is raised again.
+    Each logged service stores the number of its latest view in a watermark. A cluster that has lost many disks may have
+    forgotten a later number. So the result has a second watermark for each service, whose value is the number that is
+    in doubt.
+
+    The doubt ends when the service stores a greater view number.
     """
     return {DOUBTED + VIEW + name: watermarks.get(VIEW + name, 1) for name in starts_in(watermarks)}
 

@@ -58,10 +58,15 @@ class Epochs:
                 self._repeated.popitem(last=False)
 
     def epoch_of(self, prefix: str, revision: int) -> float | None:
-        """Return the epoch (the life of the map) that a watch of ``prefix`` after ``revision`` must read from.
+        """Return the epoch to which ``revision`` belongs, so that a watch can detect that the map has lost its state.
 
-        The result is ``LOST`` if the revision may date from before the map lost its state. It is None if the revision
-        is 0, or is greater than any that this handle has returned. The watch then accepts any epoch.
+        A map begins a new *epoch* whenever it loses its state, and then counts its revisions from 0 again. The
+        application wants to watch the keys with ``prefix``, starting after ``revision``. The result is one of these:
+
+        - The current epoch, in the normal case.
+        - ``LOST``, if the revision may come from an earlier epoch.
+        - None, if the revision is 0 or greater than any that this ``Map`` object has returned. Nothing is known about
+          such a revision, so the watch accepts any epoch.
         """
         if 0 < revision <= self._lost:
             is_repeated = any((prefix[:length], revision) in self._repeated for length in range(len(prefix) + 1))

@@ -71,10 +71,12 @@ def until_lost(node: Node) -> AbstractAsyncContextManager[None]:
 
 
 def until_next_loss(node: Node) -> AbstractAsyncContextManager[None]:
-    """Return a context manager whose body is interrupted with ``LockLost`` if the enclosing session is lost.
+    """Return a context manager that interrupts its body with ``LockLost`` if the enclosing session is lost from now on.
 
-    Unlike ``until_lost``, this ignores sessions that were lost before the call. It is for calls that a session never
-    retries, and that therefore do not depend on such a session.
+    Sessions that are already lost are ignored, whereas ``until_lost`` would raise at once.
+
+    Use this for a call that works without a session, such as a plain request to a service. A session never retries such
+    a call, so the call can still succeed after an earlier loss.
     """
     for block in reversed(ENCLOSING.get()):
         if block.covers(node) and not block.loss:

@@ -69,7 +69,7 @@ def _departs(s: State, p: Term, f: Term) -> Formula:
 
 
 def _leave_has_come(s: State, p: Term, g: Term, c: Term) -> Formula:
-    """The site of p has queued the notice that p has left group g, for some epoch after c."""
+    """There is an epoch e after c such that p's site has queued the notice "p is no longer in group g as of e"."""
     return exists(E)(lambda e: And(earlier(c, e), s.shown(p, g, e), Not(inside(s, p, g, e))))
 
 

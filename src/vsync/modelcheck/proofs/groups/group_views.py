@@ -40,7 +40,11 @@ BASICS = ("Known", "Agreed", "ToAll")
 
 
 def has_view(s: State, g: Term, e: Term) -> Formula:
-    """g has been created, according to the directory of epoch e."""
+    """Group g has a view in epoch e, which means that the group has been created.
+
+    The view is looked up in the epoch's directory: the table of all groups and their views on which the sites agree.
+    The formula is false if no site has ever had that directory.
+    """
     return And(s.known(e), number(agreed(e), g) != zero)
 
 

@@ -111,9 +111,11 @@ def _member_steps(trace: Sequence[Line]) -> Steps:
 
 
 def _views_of_sites(trace: Sequence[Line], taken: list[tuple[int, Line]]) -> list[list[str]]:
-    """Returns the members of each view of the sites, in the order of the views.
+    """Returns the list of member sites for each view of the cluster, beginning with view 1.
 
-    They come from the steps of SiteViews. If those are not recorded, they come from the steps of Flush in `taken`.
+    The views are normally read from the steps of SiteViews in `trace`. If the trace lacks those steps, the views are
+    reconstructed from the steps of Flush. `taken` has the recorded steps of Gbcast and the protocols below it,
+    including Flush, each with its line number.
     """
     initial = initial_sites(trace)
     views: dict[int, list[str]] = {1: initial} if initial else {}
