@@ -171,26 +171,28 @@ class JournalTeller(Observer):
             step = _also_worded(step, (f"{call.verb} {each}" for each in texts))
         self._show(step)
 
-    def call_returned(self, caller: str, number: int, seconds: float, place: Place | None) -> None:
-        """Tell that a call returns, if the call was told. That may be long after its first reply."""
+    def call_returned(self, caller: str, number: int, error: str, seconds: float, place: Place | None) -> None:
+        """Show the step in which a call ends, unless the call itself was hidden as an internal one.
+
+        After an ``error``, a tool may send the request again. So the step says only that this wait has ended.
+        """
         if (caller, number) not in self._running:
             return
         spawn, call = self._running.pop((caller, number))
         with_bodies, limit = self._detail.with_bodies, self._detail.characters_max
-        verb = "has all replies to" if call.may_continue else "returns from"
-        words = f"{verb} {call.text(with_bodies=with_bodies)}"
-        text = f"{verb} {call.text(with_bodies=with_bodies, characters_max=limit)}"
-        step = self._step(
-            self._moment(seconds),
-            spawn,
-            words,
-            text,
-            _mark("has all replies" if call.may_continue else "returns"),
-            place,
-        )
+        if error:
+            verb, label = "stops waiting for", error
+        elif call.may_continue:
+            verb, label = "has all replies to", "has all replies"
+        else:
+            verb, label = "returns from", "returns"
+        reason = f" because of {error}" if error else ""
+        words = f"{verb} {call.text(with_bodies=with_bodies)}{reason}"
+        text = f"{verb} {call.text(with_bodies=with_bodies, characters_max=limit)}{reason}"
+        step = self._step(self._moment(seconds), spawn, words, text, _mark(label), place)
         if self._detail.are_searched:
             texts = (call.text(with_bodies=each, characters_max=None) for each in (True, False))
-            step = _also_worded(step, (f"{verb} {each}" for each in texts))
+            step = _also_worded(step, (f"{verb} {each}{reason}" for each in texts))
         self._show(step)
 
     def notice_read(self, entry: Entry) -> None:

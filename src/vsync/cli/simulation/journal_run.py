@@ -138,9 +138,9 @@ class JournalRun(Observer):
         if self._is_told:
             self._teller.call_made(call)
 
-    def call_returned(self, caller: str, number: int, seconds: float, place: Place | None) -> None:
+    def call_returned(self, caller: str, number: int, error: str, seconds: float, place: Place | None) -> None:
         if self._is_told:
-            self._teller.call_returned(caller, number, seconds, place)
+            self._teller.call_returned(caller, number, error, seconds, place)
 
     def notice_read(self, entry: Entry) -> None:
         if self._is_told:

@@ -48,10 +48,11 @@ class Inputs(Protocol):
     def note_read(self, entry: str, query: bytes, reply: bytes) -> None:
         """Record that a member has answered a read from its own replica. A replay shows the read like a call."""
 
-    def note_return(self, caller: Address, number: int) -> None:
+    def note_return(self, caller: Address, number: int, error: str) -> None:
         """Record the moment at which a call to a service returns. ``caller`` and ``number`` identify its request.
 
-        The recorded replies do not show this moment, because a call may wait for any number of replies.
+        The recorded replies do not show this moment, because a call may wait for any number of replies. If an
+        exception has ended the wait, ``error`` is the name of its class. Otherwise it is empty.
         """
 
 
@@ -89,13 +90,15 @@ def awaited(name: str, start: Callable[[], Awaitable[T]], default: T) -> Awaitab
     return start() if owner is None else owner.awaited(name, start, default)
 
 
-def note_return(caller: Address, number: int) -> None:
-    """Record in the journal, if one is being written, that a call to a service returns now.
+def note_return(caller: Address, number: int, error: BaseException | None = None) -> None:
+    """Record in the journal, if one is being written, that a call to a service returns now, or ends with ``error``.
 
     ``caller`` and ``number`` identify the call's request.
     """
+    if isinstance(error, GeneratorExit):  # the garbage collector closes the call, so the application sees nothing
+        return
     if owner := current_inputs():
-        owner.note_return(caller, number)
+        owner.note_return(caller, number, "" if error is None else type(error).__name__)
 
 
 def is_replay() -> bool:

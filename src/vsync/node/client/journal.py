@@ -218,9 +218,10 @@ class Recorder:
         if self.records_reads:
             self.write(entries.Sample(READ, 0, (entry, query, reply)))
 
-    def note_return(self, caller: Address, number: int) -> None:
-        """Record that a call to a service returns now. ``caller`` and ``number`` identify the call's request."""
-        self.write(entries.Sample(RETURN, 0, (str(caller), number)))
+    def note_return(self, caller: Address, number: int, error: str) -> None:
+        """Record that a call to a service ends now. See ``Inputs.note_return``."""
+        request = str(caller), number
+        self.write(entries.Sample(RETURN, 0, (*request, error) if error else request))
 
     # -- The site and the disk ------------------------------------------------------------------
 

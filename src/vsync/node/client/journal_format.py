@@ -48,7 +48,8 @@ Only tools that inspect a journal need it. A replay does not.
 RETURN: Final = "return"
 """The name of the sample that records the return of a call to a service: the caller and the number of the request.
 
-Only tools that inspect a journal need it. Journals from before 0.16.0 have none.
+If an exception has ended the call, the name of its class follows as a third value. Only tools that inspect a journal
+need this sample. Journals from before 0.16.0 have none.
 """
 STAY: Final = "stay"
 """The name under which a journal records ``stay_while_needed``, which ``vsync.run`` awaits after ``main`` returns."""

@@ -388,10 +388,10 @@ class ExactPlayer:
         if not self.is_over:
             self.reader.note_read(entry, query, reply, self.seconds, self.place())
 
-    def note_return(self, caller: Address, number: int) -> None:
-        """Tell the observer that a call returns."""
+    def note_return(self, caller: Address, number: int, error: str) -> None:
+        """Tell the observer that a call returns, or ends with an exception."""
         if not self.is_over:
-            self.reader.observer.call_returned(str(caller), number, self.seconds, self.place())
+            self.reader.observer.call_returned(str(caller), number, error, self.seconds, self.place())
 
     def _sample(self, name: str) -> Any:
         self._readings[name] += 1

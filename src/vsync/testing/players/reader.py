@@ -58,8 +58,11 @@ class Observer:
     def call_made(self, call: MadeCall) -> None:
         """The application makes a call. The code that makes it is still on the stack."""
 
-    def call_returned(self, caller: str, number: int, seconds: float, place: Place | None) -> None:
-        """The call that has sent the request with this number returns to the process ``caller``."""
+    def call_returned(self, caller: str, number: int, error: str, seconds: float, place: Place | None) -> None:
+        """A call to a service ends. ``caller`` and ``number`` identify its request.
+
+        ``error`` is the name of the exception that has ended it, or empty if it returns.
+        """
 
     def notice_read(self, entry: Entry) -> None:
         """The application gets a notice of the journal."""
@@ -161,7 +164,9 @@ class Reader:
             case Sample(name, _, [str() as read, bytes() as query, bytes() as reply]) if name == READ:
                 self.note_read(read, query, reply, entry.seconds, None)
             case Sample(name, _, [str() as caller, int() as number]) if name == RETURN:
-                self.observer.call_returned(caller, number, entry.seconds, None)
+                self.observer.call_returned(caller, number, "", entry.seconds, None)
+            case Sample(name, _, [str() as caller, int() as number, str() as error]) if name == RETURN:
+                self.observer.call_returned(caller, number, error, entry.seconds, None)
         if isinstance(what, calls.Notice):
             self.observer.notice_read(entry)
         elif isinstance(what, calls.Call) and self._is_alone:

@@ -74,9 +74,10 @@ async def update_everywhere(
     index = len(batch.waiting) - 1
     try:
         await batch.waiting[index]
-    except asyncio.CancelledError:
+    except asyncio.CancelledError as cancellation:
         if not batch.is_over:
             caller.backlog.add(batch.first + index, watch, entry)
+        note_return(caller.process.address, batch.first + index, cancellation)
         raise
     if batch.results:
         try:
@@ -86,18 +87,23 @@ async def update_everywhere(
         else:
             note_return(caller.process.address, batch.first + index)
             return result
-    if not batch.is_over:
-        raise Excluded(caller.process.ended)
-    call, subject = batch.single(index, returns), of or Subject(entry, change, kind)
-    called = f"{subject.entry!r} of {watch.name!r}"
-    if 0 < len(call.replies.failed) < len(call.replies.members):
-        # A failed member's log could still restart the group without this update, or without what its error shows.
-        with barrier_for("an update"):
-            await caught_up_everywhere(caller, watch)
-        raise_if_no_space(called, call.replies)  # only the state of the survivors continues now
-    replies = call.result(called)
-    if not replies:
-        raise Unanswered(f"{subject.entry!r} was applied, but the members failed before they sent its result", replies)
+    try:
+        if not batch.is_over:
+            raise Excluded(caller.process.ended)
+        call, subject = batch.single(index, returns), of or Subject(entry, change, kind)
+        called = f"{subject.entry!r} of {watch.name!r}"
+        if 0 < len(call.replies.failed) < len(call.replies.members):
+            # A failed member's log could still restart the group without this update, or without what its error shows.
+            with barrier_for("an update"):
+                await caught_up_everywhere(caller, watch)
+            raise_if_no_space(called, call.replies)  # only the state of the survivors continues now
+        replies = call.result(called)
+        if not replies:
+            problem = f"{subject.entry!r} was applied, but the members failed before they sent its result"
+            raise Unanswered(problem, replies)
+    except BaseException as error:
+        note_return(caller.process.address, batch.first + index, error)
+        raise
     if subject.kind != "cbcast" and _differ(replies):
         name = subject.entry.removeprefix("update ")
         results = {str(sender): repr(body)[:200] for body, sender in replies}

@@ -40,6 +40,37 @@ async def main(node):
             returned.append(clock())
         await service.serve()
 """
+GETS_NO_RESULTS = """\
+import asyncio
+import contextlib
+from vsync import tools
+
+
+async def main(node):
+    service = tools.Service(node, "depot")
+    locks = tools.Semaphores(service)
+    stock = tools.Map(service, "stock", int)
+
+    @service.entry
+    async def count(request):
+        raise ValueError(request)
+
+    async with service:
+        await service.until(lambda: len(service.members) == 2)
+        if node.number == 1:
+            await locks.acquire("door")
+            await service.serve()
+        await asyncio.sleep(1)
+        with contextlib.suppress(tools.EntryFailed):
+            await tools.Client(node, "depot").ask("count", None, wants=2)
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(1):
+                await locks.acquire("door")
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(0):
+                await stock.put("bin", 1)
+        await locks.acquire("door")
+"""
 AWAITS_A_HELPER = """\
 import asyncio
 from vsync import tools
@@ -80,6 +111,21 @@ def test_a_call_returns_in_the_listing_when_it_has_returned_in_the_run(vsync, op
     if options:
         assert vsync("replay", "a.journal", *options, "--until", "returns from stock.put") == 0
         assert 'await stock.put("bin", 1)' in vsync.out
+
+
+@pytest.mark.parametrize("options", [(), ("--main", "app.py")])
+def test_the_listing_shows_when_an_exception_ends_the_wait_of_a_call(vsync, options):
+    """One call fails, and two time out. The last call still waits when its node crashes, so it has no such line."""
+
+    async def faults(cluster):
+        await asyncio.sleep(4)
+        cluster.crash(2)
+
+    Path("app.py").write_text(GETS_NO_RESULTS)
+    simulate(runpy.run_path("app.py")["main"], nodes=2, faults=faults, seconds=5, journal="a.journal")
+    vsync("replay", ".", "--step", *options)
+    ends = re.findall(r"n2 stops waiting for ([\w.]+).*? because of (\w+)", unwrapped(vsync.out))
+    assert ends == [("count", "EntryFailed"), ("acquire", "CancelledError"), ("stock.put", "CancelledError")]
 
 
 @pytest.mark.skipif(not hasattr(os, "openpty"), reason="this system has no pseudo-terminals")
