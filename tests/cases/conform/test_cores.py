@@ -5,11 +5,13 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import psutil
 import pytest
 
 from vsync.conform import Settings, check_program, search
+from vsync.conform.batches import Tally
 from vsync.jobs.process_tree import resident_bytes
 
 QUICK = Settings(level="causal", nodes=3, faults=["delay"], patience_ms=100, without="Causal")
@@ -41,15 +43,26 @@ def test_what_fails_only_in_a_worker_is_undecided_and_saved(vsync, program, monk
     assert vsync(*test, "--cores", "1", "--", *program(ONLY_ONE_COPY)) == 0
 
 
-def test_a_signal_does_not_lose_the_failure_of_a_worker(vsync, program, monkeypatch):
-    """It comes when the search begins again on one core, and has yet to meet that failure."""
+@pytest.mark.parametrize("moment", ["in the repeat", pytest.param("in the search", marks=pytest.mark.long)])
+def test_a_signal_does_not_lose_the_failure_of_a_worker(vsync, program, monkeypatch, moment):
+    """The main process searches again on one core, and repeats the worker's run if that search does not fail."""
+    play = search.play
 
-    def interrupted(*arguments, **options):
+    def send_the_signal(*arguments, **options):
         assert Path("conform-failure/run.jsonl").exists()
         signal.raise_signal(signal.SIGTERM)
 
+    def interrupted_play(*arguments):
+        monkeypatch.setattr(search, "play", play)
+        send_the_signal()
+
     monkeypatch.setattr(search, "BATCH_RUNS", 20)
-    monkeypatch.setattr(search.ProgramTest, "_batch", interrupted)
+    if moment == "in the search":
+        monkeypatch.setattr(search.ProgramTest, "_batch", send_the_signal)
+    else:
+        finds_nothing = SimpleNamespace(tally=Tally(), search=lambda *job: None, play_aimed=lambda job: None)
+        monkeypatch.setattr(search.ProgramTest, "_batch", lambda *arguments, **options: finds_nothing)
+        monkeypatch.setattr(search, "play", interrupted_play)
     assert vsync("conform", "--level", "causal", "--cores", "2", "--json", "--", *program()) == 1
     assert vsync.json["failure"]["rule"] == "Causal"
     assert vsync.json["stopped_by"] == "SIGTERM"
