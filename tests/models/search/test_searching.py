@@ -11,6 +11,7 @@ from models.search import searching
 from models.search.broken import Broken
 from models.search.state_machine import Search
 from models.search.step_rules import require
+from support.own_process import in_own_process
 from support.paths import ROOT
 
 
@@ -105,16 +106,21 @@ def test_shrinking_ends_when_its_time_is_over(capsys):
     assert "five minutes" not in capsys.readouterr().out + str(smaller.error.__notes__)
 
 
-def test_an_endless_run_is_a_failure(monkeypatch):
+def search_an_endless_machine():
     class Spinning(Search):
         @rule()
         def spin(self):
             for _ in range(10**10):
                 pass
 
-    monkeypatch.setattr(searching, "RUN_SECONDS_MAX", 0.1)
+    searching.RUN_SECONDS_MAX = 0.1
     with pytest.raises(Broken, match="the run has not ended"):
         searching.search(Spinning, first=0, runs=5, say=lambda text: None)
+
+
+def test_an_endless_run_is_a_failure(tmp_path):
+    done = in_own_process(search_an_endless_machine, folder=tmp_path)
+    assert done.returncode == 0, done.stderr
 
 
 @pytest.mark.long
