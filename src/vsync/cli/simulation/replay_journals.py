@@ -287,6 +287,9 @@ def _describe(journals: list[Contents], steps: _Steps, arguments: argparse.Names
     next_steps = {f"{typed} --main app.py": "runs the main of your program on each journal"}
     if not arguments.step:
         next_steps[f"{typed} --step --bodies"] = "shows the recorded calls and events"
+    if arguments.page:  # the page is what the user has asked for, and it does not need the program
+        terminal.show(Text(), suggested(next_steps, terminal.columns))
+        return Outcome(exit=Exit.HOLDS, fields=fields)
     terminal.show(Text(), Text("Nothing was replayed, because that needs your program.", "yellow"))
     terminal.show(suggested(next_steps, terminal.columns))
     return Outcome(exit=Exit.NOT_CHECKED, fields=fields, error="a journal is replayed with its program: add --main")

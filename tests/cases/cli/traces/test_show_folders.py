@@ -34,7 +34,7 @@ def test_the_advice_for_journals_and_recordings_writes_a_page(vsync, setting):
 
     simulate(main, nodes=1, **setting)
     assert vsync("show", "my logs") == 2
-    run_the_advice(vsync)
+    assert run_the_advice(vsync) == 0
     assert "chat" in Path("run.html").read_text(encoding="utf-8")
 
 
