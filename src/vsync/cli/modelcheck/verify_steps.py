@@ -185,6 +185,9 @@ def compare(made: StepsReport, terminal: Terminal, *, keep: Path, spec_directory
     in_order = iter(results)
     runs = [attrs.evolve(run, results=[next(in_order) for _ in run.traces]) for run in made.runs]
     report = StepsReport(runs=runs, actions=_compared_actions(traces, results))
+    for run in runs:
+        if run.is_rejected:  # the full report needs another run of TLC, during which a signal may come
+            terminal.note_failure(f"fixed run {run.name}: TLC rejects one of its steps")
     if report.rejected:
         return _with_rejections(report, keep, spec_directory)
     return attrs.evolve(report, findings=[*_untaken(report.actions)]) if report.is_accepted else report

@@ -4,10 +4,11 @@
 """
 
 import argparse
+import contextlib
 import tempfile
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -21,7 +22,7 @@ from vsync.cli.terminal import Terminal
 from vsync.errors import VsyncError
 from vsync.files.whole_files import write_files
 from vsync.jobs.cores import usable_cores
-from vsync.jobs.interrupts import stop_on_ctrl_c
+from vsync.jobs.interrupts import deferred_signals, stop_on_ctrl_c
 from vsync.modelcheck.validation.agreement import SpecCheckResult, checked_by_spec
 from vsync.sim.campaign import KIND, MakeRun, Report, Run, kept_trace, run_campaign
 
@@ -131,18 +132,23 @@ def run_and_check(
             )
         running_seconds = time.monotonic() - began
         unchecked = ""
+        disagreements: list[tuple[Run, str]] = []
+
+        def on_checked(sample: Run, result: SpecCheckResult) -> None:
+            if sentence := result.disagreement(sample.check_result):
+                with deferred_signals():
+                    kept = _keep_trace(sample, arguments.keep)
+                    disagreements.append((kept, sentence))
+                    terminal.note_failure(f"seed {kept.seed}: {sentence}; its trace is {kept.trace}")
+
         try:
-            checked = _check_samples(report.samples, terminal, cores, stop)
+            checked = _check_samples(report.samples, terminal, cores, stop, on_checked)
         except VsyncError as error:
             if not report.failures:  # the error must not hide these
                 raise
             checked, unchecked = [], f"TLC has not checked the samples: {error}"
-        disagreements = []
-        for sample, result in checked:
-            if sentence := result.disagreement(sample.check_result):
-                kept = _keep_trace(sample, arguments.keep)
-                disagreements.append((kept, sentence))
-                terminal.note_failure(f"seed {kept.seed}: {sentence}; its trace is {kept.trace}")
+            disagreements.clear()  # their reports would need the verdicts in `checked`
+        disagreements.sort(key=lambda each: each[0].seed)
     incomplete = _why_incomplete(report, len(seeds), len(checked), interrupted=stop.is_set())
     if until_failure and report.failures:
         incomplete = ""
@@ -221,14 +227,27 @@ def _why_incomplete(report: Report, requested: int, checked: int, *, interrupted
 
 
 def _check_samples(
-    samples: Sequence[Run], terminal: Terminal, cores: int, stop: threading.Event
+    samples: Sequence[Run],
+    terminal: Terminal,
+    cores: int,
+    stop: threading.Event,
+    on_checked: Callable[[Run, SpecCheckResult], None],
 ) -> list[tuple[Run, SpecCheckResult]]:
-    """Check the samples with TLC until `stop` is set, and returns them with the verdicts."""
+    """Check the samples with TLC until `stop` is set, and return them with the verdicts.
+
+    `on_checked` gets each verdict as soon as it is known.
+    """
     paths = [sample.trace for sample in samples if sample.trace is not None]
     if not paths or stop.is_set():
         return []
-    with terminal.progress("traces checked by TLC, twice each", 2 * len(paths)) as meter:
-        result = dict(checked_by_spec(paths, cores=cores, on_done=meter.advance, stop=stop))
+    result = {}
+    with (
+        terminal.progress("traces checked by TLC, twice each", 2 * len(paths)) as meter,
+        contextlib.closing(checked_by_spec(paths, cores=cores, on_done=meter.advance, stop=stop)) as verdicts,
+    ):
+        for index, verdict in verdicts:
+            result[index] = verdict
+            on_checked(samples[index], verdict)
     return [(sample, result[index]) for index, sample in enumerate(samples) if index in result]
 
 

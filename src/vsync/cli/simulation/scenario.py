@@ -36,6 +36,7 @@ from vsync.cli.outcome import STYLES, Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.cli.traces.spec_coverage import spec_warnings
 from vsync.errors import EngineError, InputError
+from vsync.jobs.interrupts import deferred_signals
 from vsync.modelcheck.validation.agreement import SpecCheckResult, checked_by_spec
 from vsync.outputs import check_unnamed, trace_of
 from vsync.sim.environment.moves import Arrive
@@ -159,15 +160,20 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     for name, scenario in scenarios.items():
         for warning in _unknown_names(scenario):
             terminal.say(f"vsync: {name}: {warning}")
-    reports = [noted(report_on(name, files[name], scenario), terminal) for name, scenario in scenarios.items()]
+    reports = []
+    for name, scenario in scenarios.items():
+        report = noted(report_on(name, files[name], scenario), terminal)
+        # Each trace is written at once, so that a signal during a later scenario or during TLC's check cannot lose it.
+        if is_piped:
+            sys.stdout.buffer.write(_trace_of(report.result))
+        elif outputs:
+            with deferred_signals():
+                report = attrs.evolve(report, trace=report.result.write(outputs[name]))
+        reports.append(report)
     if arguments.spec:
         warn_of_checkout(terminal.say)
         reports = _check_with_tlc(reports, arguments.cores, terminal)
         terminal.show(*spec_warnings([each.spec for each in reports if each.spec]))
-    if is_piped:
-        sys.stdout.buffer.write(_trace_of(reports[0].result))
-    elif outputs:
-        reports = [attrs.evolve(each, trace=each.result.write(outputs[each.name])) for each in reports]
     if arguments.golden:
         reports = [noted(compare_with_golden(each), terminal) for each in reports]
     if arguments.write_golden:

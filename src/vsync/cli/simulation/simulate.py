@@ -163,6 +163,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         else:
             recording = not arguments.service_only
             result = written_run(configuration, arguments.seed, output, recording=recording, on_line=on_line)
+    if result.failure:
+        terminal.note_failure(f"seed {result.seed}: {result.failure}")
     terminal.show(*_summary(result, earlier, terminal.columns, has_moves=not arguments.service_only))
     return Outcome(exit=Exit.VIOLATED if result.failure else Exit.HOLDS, fields=_as_json(result))
 

@@ -148,7 +148,10 @@ def _write_files(folder: Path, files: Mapping[str, bytes], terminal: Terminal, i
 def _check(lessons: Sequence[Lesson], terminal: Terminal) -> Outcome:
     found = {}
     for lesson in lessons:
-        found[lesson.folder.name] = faults = [*faults_of(lesson)]
+        faults = found[lesson.folder.name] = list[str]()
+        for fault in faults_of(lesson):
+            faults.append(fault)
+            terminal.note_failure(f"{lesson.folder.name}: {fault}")
         summary = "; ".join(faults) or "all steps can be played"
         if lesson.has_lab and not faults:
             summary = f"{lesson.lab.mutant} violates {lesson.lab.guarantee}; the correct protocol does not"

@@ -20,6 +20,7 @@ import msgspec
 
 from vsync.conform.processes import Processes
 from vsync.conform.protocol import Misbehaviour, shown
+from vsync.jobs.interrupts import cause_of
 from vsync.learn.course.copies import BadSubmission, check_room, readable
 from vsync.learn.course.go_cache import give_go_cache
 from vsync.learn.course.report_files import collect_evidence, evidence_folder
@@ -125,8 +126,11 @@ class Grade:
         return self.problem.sentence if self.problem else next(failed, "")
 
 
-def graded(exam: Exam, name: str, source: Submission, report: Path) -> Grade:
+def graded(exam: Exam, name: str, source: Submission, report: Path, *, may_be_partial: bool = False) -> Grade:
     """Grade a submission, and write the files of each failing run into a folder `stage-N` of the new `report`.
+
+    With `may_be_partial`, Ctrl-C or SIGTERM after a failed stage does not raise. The remaining stages are skipped
+    instead, so that the failure can be reported and saved.
 
     Raises EngineError if a full disk may have cost it points.
     """
@@ -140,7 +144,8 @@ def graded(exam: Exam, name: str, source: Submission, report: Path) -> Grade:
         try:
             copy = unpack(source, scratch / "copy", assignment.kind)
             program = None if assignment.is_in_python else program_of(copy.main)
-            results = _tested(exam, name, made_runnable(copy.main, assignment.kind), numbers, scratch)
+            main = made_runnable(copy.main, assignment.kind)
+            results = _tested(exam, name, main, numbers, scratch, may_be_partial=may_be_partial)
         except BadSubmission as error:
             problem = StageResult("failed", readable(str(error)))
             lacks_compiler = isinstance(error, MissingCompiler)
@@ -163,7 +168,9 @@ def graded(exam: Exam, name: str, source: Submission, report: Path) -> Grade:
     )
 
 
-def _tested(exam: Exam, name: str, main: Path, numbers: Sequence[int], scratch: Path) -> dict[int, StageResult]:
+def _tested(
+    exam: Exam, name: str, main: Path, numbers: Sequence[int], scratch: Path, *, may_be_partial: bool
+) -> dict[int, StageResult]:
     """Return the result of each stage, or only that of a build that fails. Raises MissingCompiler."""
     build, run = ((), (main.name,)) if exam.assignment.is_in_python else program_of(main)
     if exam.sandbox is None:
@@ -183,11 +190,18 @@ def _tested(exam: Exam, name: str, main: Path, numbers: Sequence[int], scratch: 
         return result
 
     results: dict[int, StageResult] = {}
-    with workers:
-        if build and (built := result_of(BUILD, build)) != PASSED:
-            return {BUILD: built}
-        for number in numbers:
-            results[number] = _skipped(exam, number, results) or result_of(number, run)
+    try:
+        with workers:
+            if build and (built := result_of(BUILD, build)) != PASSED:
+                return {BUILD: built}
+            for number in numbers:
+                results[number] = _skipped(exam, number, results) or result_of(number, run)
+    except KeyboardInterrupt as stop:
+        has_failed = any(result.status == "failed" for result in results.values())
+        if not (may_be_partial and has_failed):
+            raise
+        untested = StageResult("skipped", f"not tested, because of {cause_of(stop)}")
+        return {number: results.get(number, untested) for number in numbers}
     return results
 
 
