@@ -31,7 +31,10 @@ _TERMINATING = [getattr(signal, name) for name in ("SIGTERM", "SIGHUP") if hasat
 
 
 class Terminated(KeyboardInterrupt):
-    """SIGTERM or SIGHUP has ended a command. Whatever code reports its results after Ctrl-C does so for these too."""
+    """SIGTERM or SIGHUP has ended a command.
+
+    This is a subclass of KeyboardInterrupt, so code that reports its results after Ctrl-C handles these signals too.
+    """
 
     def __init__(self, number: int) -> None:
         super().__init__(number)

@@ -103,7 +103,7 @@ ONLY_EVENTS = (
     "vsync models --counterexamples writes a page with all."
 )
 _TRACE_SUFFIX = re.compile(r"(?<=.)\.jsonl?(\.(gz|zst|bz2|xz))?$", re.IGNORECASE)
-"""What a page's name leaves out. Any other suffix stays, since it may tell two runs apart, as in run.2 and run.3."""
+"""The suffix of a trace, which the name of its page omits. Other suffixes stay, so run.2 and run.3 get a page each."""
 _is_of_a_trace = beginning_with(rb"(?s).{0,200}" + re.escape(OF_A_TRACE.encode()))
 
 
@@ -602,7 +602,7 @@ def _violations_seen_from(group: str | None, check_result: CheckResult, by_group
     elsewhere: dict[str, None] = {}
     for each in check_result.violations:
         involved = [each.group]
-        if not each.group:  # the guarantee is about all groups together, so its events tell which have broken it
+        if not each.group:  # the guarantee spans groups, so we blame the groups of the violating events
             involved = [name for name in by_group.names if not {*each.lines}.isdisjoint(by_group.lines_of(name))]
         if group in involved or not involved:
             here[each.guarantee] = None
