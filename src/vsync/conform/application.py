@@ -166,7 +166,8 @@ class Application:
     def outsiders(self) -> list[str]:
         """Return the nodes that were excluded from the latest view after a wrong suspicion, but are still running.
 
-        The harness has to stop these nodes. Nodes that have left on request are not included.
+        The harness has to stop these nodes. Nodes that have left on request are not included. The list is empty unless
+        the test has the default profile, which assumes a single primary partition.
         """
         if self._settings.profile != PRIMARY:
             return []

@@ -79,11 +79,12 @@ def replayed(
 ) -> RunResult:
     """Play a recorded scenario against new processes of the program ``command``, and return the run.
 
-    A move that is impossible when its turn comes is skipped, just as in the recorded run.
+    A move that is impossible when its turn comes is skipped, just as in the recorded run. The scenario is played up to
+    ``tries`` times, and the first run that fails is returned.
 
-    The scenario is played up to ``tries`` times, and the first run that fails is returned. If all runs pass and
-    ``tests_reset`` is true, the scenario is also repeated without restarting the processes. This reveals state that the
-    program's `reset` fails to clear.
+    If all runs pass and ``tests_reset`` is true, the scenario is also repeated without restarting the processes. This
+    reveals state that the program's `reset` fails to clear. It is done only in virtual time, and only for a program
+    that declares the feature `reset`.
     """
     with Processes(words_of(command), settings.memory_mib) as nodes:
         for _ in range(tries):

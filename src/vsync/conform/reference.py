@@ -243,9 +243,10 @@ class ReferenceNode(Speaker):
                 self.tell("excluded")
 
     def _send_blocks(self) -> None:
-        """Send all unacknowledged chunks of state to their joiners, and set a timer to send them again.
+        """Send the unacknowledged chunks of state to their joiners, and set a timer to send them again.
 
-        This stands in for the separate stream over which real nodes transfer state.
+        This stands in for the separate stream over which real nodes transfer state. Nothing is sent to a joiner that
+        the site considers to be outside the cluster.
         """
         for key, (joiner, blocks) in self._blocks.items():
             if not self._site.is_outsider(site_of(joiner)):

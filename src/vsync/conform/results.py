@@ -176,7 +176,7 @@ def play(
 ) -> RunResult:
     """Play a scenario against the program, check the run, and return the result.
 
-    Afterwards, the program's processes are left running for the next run if the program has the feature `reset`.
+    In virtual time, the processes of a program with the feature `reset` are left running for the next run.
 
     Args:
         nodes: The copies of the program.

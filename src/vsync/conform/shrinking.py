@@ -1,7 +1,7 @@
 """Proposes smaller versions of a failing scenario, which `vsync.conform.batches` then tries.
 
-Hypothesis shrinks first, but can only drop whole episodes of a run. The functions here reduce what remains, move by
-move. The first phase aims for few moves, and the second for few steps.
+For a random run, Hypothesis first shrinks its draw, which drops whole episodes. The functions here reduce what remains,
+move by move. The first phase aims for few moves, and the second for few steps.
 """
 
 from __future__ import annotations
@@ -185,10 +185,10 @@ def _spliced(result: RunResult, start: int, length: int, *new: Move) -> Scenario
 
 
 def _without_moves(length: int, result: RunResult) -> Iterator[Scenario]:
-    """Yield variants that each lack ``length`` consecutive moves, beginning at the end of the scenario.
+    """Yield variants that each lack up to ``length`` consecutive moves, beginning at the end of the scenario.
 
-    Because of timers, a failure may depend on the time that the removed moves took. So a second variant puts a wait in
-    their place.
+    Because of timers, a failure may depend on the time that the removed moves took. So if ``length`` is more than 1 and
+    the moves took time, a second variant puts a `Wait` or their last `Until` in their place.
     """
     for start in reversed(range(0, len(result.made), max(length // 2, 1))):
         yield _spliced(result, start, length)

@@ -77,10 +77,11 @@ class Secrets(Watching):
     # -- Secrets --------------------------------------------------------------------------------
 
     def _hide_a_message(self) -> None:
-        """Let only a few nodes receive one node's multicast, and then crash or cut off those nodes and the sender.
+        """Let only a few nodes receive one node's multicast, and then crash or cut off the sender and usually those
+        nodes.
 
-        Other nodes multicast at the same time. Before the few receivers are removed, they may reply to what they
-        deliver.
+        Other nodes may multicast at the same time. The nodes that are about to be removed may first reply to what they
+        deliver. In a quarter of the calls, the receivers are drawn independently of the nodes that are removed.
         """
         run, node = self._run, self._pick((self._head(), self._any_node()))
         keepers = [node, *self._some(self._others(node), self._most_losses() - 1)]

@@ -69,7 +69,7 @@ class Connections:
     def transmit(self, source: str, dest: str, arrive: Callable[[], None]) -> tuple[int, ...]:
         """Send a packet over a connection, and return a tuple with its time of arrival, which is empty if it is lost.
 
-        ``arrive`` is called when the packet arrives.
+        ``arrive`` is called when the packet arrives, unless the receiver has crashed in the meantime.
         """
         connection = self._current.get(pair := _pair(source, dest))
         if connection is None or connection.is_broken or source not in connection.ends:

@@ -175,9 +175,10 @@ class LogRun(Engine):
     # -- Moves ----------------------------------------------------------------------------------
 
     def make(self, move: Move) -> None:
-        """Make a move, after removing from a `Commit` any nodes that have not started.
+        """Make a move, after removing from a `Commit` the nodes that have not started.
 
-        Shrinking can leave such nodes in a move, and they would only confuse a reader of the report.
+        Shrinking can leave such nodes in a move, and they would only confuse a reader of the report. If none of its
+        nodes has started, the `Commit` is left unchanged, because an empty list would mean all members.
         """
         if isinstance(move, moves.Commit) and (known := tuple(name for name in move.nodes if name in self.nodes)):
             move = replace(move, nodes=known)
@@ -296,7 +297,8 @@ class LogRun(Engine):
     def _settle(self) -> None:
         """Wait until all faults have ended, and then check that the log makes progress.
 
-        Progress means that a new proposal reaches all members, and that a read is answered.
+        Progress means that a new proposal reaches all members, and that a read is answered if the program supports
+        reads. A lack of progress fails the run only if `_is_progress_due` returns True.
         """
         self._resume()
         while not self.has_failed and (self._restarting or self.now_ms < self.calm_ms()):

@@ -75,11 +75,12 @@ class Aiming(Faults):
     def _await_round(self, move: Wait | Settle, number: int, among: Sequence[str] = ()) -> Step | None:
         """Let time pass until a given round of an agreement protocol begins, and pause there. Return the step, or None.
 
-        ``number`` counts the rounds from 1. The run pauses earlier if a node decides, by installing a view or
-        delivering a message. If ``among`` is not empty, only the steps of those nodes count.
+        ``number`` counts the rounds from 1. The run pauses earlier if a node decides. At levels with views, to decide
+        is to install a view, and at other levels it is to deliver a message. If ``among`` is not empty, only the steps
+        of those nodes count.
 
-        A round is recognized as a new kind of step that sends to several nodes. If the program supports restarts, the
-        step must also store something.
+        A round is recognized as a new kind of step that sends to several nodes and delivers nothing. If the program
+        supports restarts, the step must also store something.
         """
         seen = set()
         needed = {TO_SEVERAL, "store"} if "restart" in self._features else {TO_SEVERAL}

@@ -40,7 +40,7 @@ BURSTS: Final = (300, 70, 140, 40)
 GROWN_SHARE: Final = 0.2
 """The share of runs that get at least four nodes whatever their first episode.
 
-At the level `state`, some of them join.
+At the level `state`, some of these nodes are not in the first view, but join before the first episode.
 """
 LAST_ROUND: Final = 9
 """A round number that no agreement reaches, so that waiting for this round means waiting for the decision."""

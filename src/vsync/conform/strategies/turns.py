@@ -147,8 +147,9 @@ class Turns(Faults):
     def _choose_step(self) -> Step | None:
         """Run the program up to the step that the next faults will hit, pause there, and return the step.
 
-        The step belongs to a recovery if one is in progress, and otherwise to the handling of new requests. None means
-        that no step was chosen, and that the faults should hit a new request instead.
+        If a recovery is in progress, the step may belong to that recovery. Otherwise the recovery is allowed to finish,
+        and the step belongs to the work that follows, usually for new requests. None means that no step was chosen, and
+        that the faults should hit a new request instead.
         """
         if self._is_recovering:
             points = IN_A_PURSUIT if self._is_pursuit else IN_A_RECOVERY
