@@ -267,11 +267,11 @@ class Application:
         if install.state is None and not install.state_lost:
             raise Misbehaviour('joined without a state: its first install needs "state", or "state_lost": true')
         joiner.delivered.update(install.state or ())
-        holders = [m for m in self.in_group() if not (m.is_doubted or m.is_leaving)]
-        if install.state_lost and (joiner.is_doubted or not holders):
+        members_with_state = [m for m in self.in_group() if not (m.is_doubted or m.is_leaving)]
+        if install.state_lost and (joiner.is_doubted or not members_with_state):
             self._has_state = False
         elif install.state_lost and self._has_state:
-            sentence = f"{joiner.name} says that the state is lost, but the member {holders[0].name} has it"
+            sentence = f"{joiner.name} says that the state is lost, but the member {members_with_state[0].name} has it"
             self.breaches.append(Breach("StatePreserved", sentence))
 
     def _check_accuracy(self, member: Member, view: View) -> None:
