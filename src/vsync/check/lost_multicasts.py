@@ -141,7 +141,8 @@ def _needed_by(span: Span, lacking: set[int], view: _InView, trace: NormalizedTr
 
     The process has finished `view` without delivering the messages in `lacking`. It would have needed such a message if
     it has delivered a later message that depends on it. It would also have needed the message if it goes to the next
-    view together with the sender.
+    view together with the sender. Each rule applies only if the system promises the guarantees from which the rule
+    follows.
     """
     unpromised, compact = trace.ending.unpromised, trace.compact
     found = set() if "ReliableCausal" in unpromised else _answered(lacking, {*span.delivered}, view)
@@ -207,8 +208,9 @@ class _Places:
     def lacking(self, span: Span, messages: set[int], view: _InView) -> set[int]:
         """Returns those `messages` that the process of `span` has not delivered by the end of `view`.
 
-        A message is left out if another process has delivered it and then installed the same next view. The missed
-        delivery then violates VirtualSynchrony by itself, so the missing multicast is not to blame.
+        If the system promises VirtualSynchrony, a message is left out if another process has delivered it and then
+        installed the same next view. The missed delivery violates that guarantee by itself, so the missing multicast is
+        not to blame.
         """
         found = messages.difference(span.delivered)
         if found and span.next and span.next.view.id and "VirtualSynchrony" not in self._trace.ending.unpromised:

@@ -81,8 +81,9 @@ class CheckOptions:
 class CheckPlan:
     """The settings for checking one trace, combined from its header and the caller's options.
 
-    `excluded` maps each guarantee that is not checked to the reason. `unpromised` are the guarantees that the system
-    does not promise, whether or not the caller asks for them.
+    `excluded` maps each guarantee that is not checked to the reason. `unpromised` are the guarantees that the system is
+    not taken to promise, including those that are left out by name. A promised guarantee does not become unpromised
+    merely because the caller asks only for others.
     """
 
     profile: str

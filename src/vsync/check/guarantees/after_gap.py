@@ -42,8 +42,8 @@ class LeftAfterGap(Left):
 class CrashedAfterGap(Crashed):
     """A crash that comes after `gaps` gaps in its log.
 
-    Only the guarantees about membership see this event, because the deliveries that its process seems to lack may be in
-    a gap.
+    Only the checkers of PrimaryComponentMembership and FailureOrder see this event. The guarantees about messages do
+    not, because the deliveries that the process seems to lack may be in a gap.
     """
 
     gaps: int

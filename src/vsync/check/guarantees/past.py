@@ -252,7 +252,7 @@ class Observation:
     """The message that the process is told is stable."""
     move: Move | None = None
     ends: bool = False
-    """Whether the event is an install, a leave or a crash, and so ends the process's current view."""
+    """Whether the event ends the process's current view: it is an install, a leave, or a crash that follows no gap."""
     belated: bool = False
     """Whether this is a multicast of a message that was already multicast or delivered."""
     misdelivered: bool = False

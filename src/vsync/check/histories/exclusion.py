@@ -36,7 +36,7 @@ def check_mutual_exclusion(history: Iterable[Operation], *, permits: int = 1) ->
     """Check that at most ``permits`` processes hold each lock at a time, and that its fencing tokens increase.
 
     The key of an operation names the lock. ``acquire`` returns the token, or None for a lock without tokens. ``use``
-    says that the process still holds the lock, and ``release`` ends the hold. Other actions are ignored.
+    says that the process still holds the lock, and ``release`` that it held it until then. Other actions are ignored.
 
     A holder that crashes records no release, so a hold counts only up to its last ``use``. Record one wherever the
     holder acts. Give each task that takes the lock a name of its own, since a second ``acquire`` of one process may

@@ -89,8 +89,9 @@ def merged(sentences: Iterable[Sentence]) -> list[Sentence]:
 
 
 def view_text(view: object, names: Names, *, members: bool = True) -> str:
-    """Return a description of a view, such as "view 2 (a, b)". A view without a number is described as "a view (a,
-    b)".
+    """Return a description of a view, such as "view 2 (a, b)".
+
+    A log need not number its views. A view without a number is described as "a view (a, b)".
     """
     if isinstance(view, View):
         view = {"id": view.id, "members": view.members}

@@ -12,7 +12,10 @@ from vsync.check.histories.verdict import Verdict
 
 _ADDING: Final = ("add", "broadcast")
 _STALE_SECONDS_MIN: Final = 0.001
-"""A read counts as stale only if it is late by at least this much, because Jepsen measures in whole milliseconds."""
+"""A read that is late by less than this does not count as stale, because Jepsen measures in whole milliseconds.
+
+The last read of a finished history gets no such tolerance.
+"""
 
 
 def check_final_read(operations: Sequence[Operation], setting: Setting) -> Verdict:
