@@ -17,11 +17,11 @@ EXTENDS LifecycleDefinitions
 (****************************************************************************)
 
 (* The site of node n may admit a node that has stored d. The danger is a   *)
-(* site that knows of a logged service, and has no lease: the others may    *)
-(* have restarted the cluster without it. A node that took part in that     *)
-(* restart, or has lost its record of it, would revive the old system. So   *)
-(* such a site admits only a node that still has its records, and has       *)
-(* promised no later generation.                                            *)
+(* site that knows of a logged service, and neither holds a lease nor can   *)
+(* get one: the others may have restarted the cluster without it. A node    *)
+(* that took part in that restart, or has lost its record of it, would      *)
+(* revive the old system. So such a site admits only a node that still has  *)
+(* its records, and has promised no later generation.                       *)
 MayAdmit(n, d) == ~ IsBound(n) \/ IsActive(n) \/ (d.counts /\ Promised(d) <= SystemOf(n).generation)
 
 (* n lets the node m join. m is looking for a system to join, and n has     *)

@@ -79,10 +79,11 @@ Cover(p) ==
     /\ UNCHANGED <<service, confirmed, trust>>
 
 (* Worker p claims the lock. The members confirm a claim that they know, or *)
-(* grant a new one. During the grace period, they instead believe a worker  *)
-(* that held the lock before they started. While they lower the watermark,  *)
-(* they do not answer: p would rely on a generation that is about to end,   *)
-(* and the timeout of the next generation may be too short for p.           *)
+(* grant a new one. During the grace period they grant no new claim, but    *)
+(* believe a worker that held the lock before they started. While they      *)
+(* lower the watermark, they do not answer: p would rely on a generation    *)
+(* that is about to end, and the timeout of the next generation may be too  *)
+(* short for p.                                                             *)
 Claim(p) ==
     /\ \/ holder = p
        \/ holder = Nobody /\ phase \in (IF trust[p] = 0 THEN {"open", "lowering"} ELSE {"grace", "lowered"})

@@ -56,7 +56,7 @@ VARIABLES
     vouchers,      \* for each member that asks, the members that have confirmed that their own disks are fast
     strikes,       \* for each subject (a node or a member), the number of its departures
     named,         \* the subjects for which a cause of sickness is recorded, which the status shows
-    well           \* for each subject that is out, how long its disk has been fast
+    well           \* for each subject that is out, how long its disk has kept up (see Behind)
 
 disks    == <<slow, wereAlike>>
 writes   == <<lagging, wary>>
@@ -223,7 +223,9 @@ Exclude(p) ==
     /\ p \in slow /\ Member(p) \in Waiting /\ outside' = outside \cup {p} /\ Strike(Node(p), TRUE)
     /\ UNCHANGED <<disks, phase, writes, vouchers, well>>
 
-(* Subject s is out, and has been well for another unit of time.            *)
+(* Subject s is out, and has been well for another unit of time. Even a     *)
+(* slow disk counts as healthy here, unless it is much slower than those of *)
+(* the members (see Behind).                                                *)
 Recover(s) ==
     /\ s \in Waiting /\ s[1] \notin Behind /\ well[s] < ProbationMax /\ well' = [well EXCEPT ![s] = @ + 1]
     /\ UNCHANGED <<disks, outside, phase, writes, vouchers, record>>
@@ -275,8 +277,8 @@ Out == {Node(p) : p \in outside} \cup {Member(p) : p \in Holder \ Members}
 SlowStaysAwayProp == [][\A s \in Out \ Out' : s[1] \in Behind => ~ IsMajority(Members)]_vars
 
 (* Growing Delay. While a majority does not lag, a node or member returns   *)
-(* only after its disk has been fast for a time that grows with its         *)
-(* departures.                                                              *)
+(* only after its disk has kept up with the members for a time that grows   *)
+(* with its departures.                                                     *)
 GrowingDelayProp == [][\A s \in Out \ Out' : IsMajority(Members \ lagging) => well[s] >= Earned(strikes[s])]_vars
 
 (* Probation Restarts. Each departure is counted, up to the limit, and the  *)

@@ -1,7 +1,7 @@
 ----------------------------- MODULE SpaceAlarm ------------------------------
 (****************************************************************************)
-(* A logged service refuses updates that add data before a member's disk is *)
-(* full.                                                                    *)
+(* When a member's disk is nearly full, a logged service refuses the        *)
+(* updates that would add data.                                             *)
 (*                                                                          *)
 (* A log shrinks only when a checkpoint replaces it, and the checkpoint     *)
 (* must first be written beside the log. So a member needs room for a       *)

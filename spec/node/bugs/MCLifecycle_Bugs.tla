@@ -68,8 +68,8 @@ CountsEmptyDisks(R) == R
 (* majority.                                                                *)
 HalfRestarts(R, list) == \A each \in Lists(R, list) : Half(DOMAIN R, each.voters)
 
-(* Planted bug: the voters count as all members of the list, so a bootstrap *)
-(* does not wait for the learners.                                          *)
+(* Planted bug: a bootstrap by all members of the list waits only for the   *)
+(* voters, and not for the learners.                                        *)
 AreAllVoters(R, list) == list.voters \subseteq DOMAIN R
 
 (* Planted bug: a restart needs a majority only of the newest list that its *)

@@ -75,7 +75,8 @@ TrustsEarlierList(marks, nodes) == Countable(nodes) \cap UNION {marks[m].knownHo
 ClaimsLate(starts, view, watermarks) == TRUE
 
 (* Planted bug: each restart raises the watermark to the end of the         *)
-(* restarting member's log, which no other log may reach.                   *)
+(* restarting member's log. The other logs may then all be behind the       *)
+(* watermark, and so be unable to restart the group.                        *)
 RaisesAtRestart(mark, watermarks) == PositionOf(mark)
 
 (****************************************************************************)

@@ -39,8 +39,8 @@ DonatesInDoubt(q) == FALSE
 (* joiner. This was the rule below protocol level 16.                       *)
 WithholdsState(q) == doubts[q] = {}
 
-(* Planted bug: a member leaves because another member has vouched,         *)
-(* although it knows that this member has crashed.                          *)
+(* Planted bug: member A leaves because member B has vouched, although A    *)
+(* knows that B has crashed.                                                *)
 LeavesOnAnyYes(d) == d.asks # "donor" /\ d.vouchers # {}
 
 (* Planted bug: a joiner vouches to its donor for the copy that the donor   *)

@@ -2,8 +2,9 @@
 (****************************************************************************)
 (* Random runs of Reads. TLC picks among all possible steps, so it would    *)
 (* use up all faults before any update is confirmed. A pseudo-random number *)
-(* therefore selects the one kind of fault that may come next, and mostly   *)
-(* that fault is not possible.                                              *)
+(* therefore selects the one kind of fault that may come next. In most      *)
+(* states the selected fault is impossible, so the service makes progress   *)
+(* instead.                                                                 *)
 (****************************************************************************)
 EXTENDS MCReads
 
