@@ -6,8 +6,8 @@ where its label overlaps no other label. The result is a list of shapes with the
 *window*) of a long run can be drawn alone.
 
 A packet is labelled where it is sent, once for all its receivers. The packets of the voting on a view are *folded* into
-one symbol, "view agreed". They are drawn separately only if the voting has no result, or if the run has no multicast,
-so that the voting itself is of interest.
+one symbol, "view agreed". A lost packet is still drawn separately. So are all the packets if the voting has no result,
+or if the run has no multicast, so that the voting itself is of interest.
 
 All positions are in pixels. A *seat* is the index of a process's line. A *side* of a line is -1 for above and 1 for
 below.

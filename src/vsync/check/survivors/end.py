@@ -199,9 +199,12 @@ class End:
     def _needed(self, peers: Iterable[_Peer], alive: set[Span], stable: set[int]) -> Iterator[Sequence[int]]:
         """Yields lists of the messages that a survivor must deliver because of what its `peers` have done.
 
-        If a peer is another survivor, or went on to a view with the survivor, all of the peer's deliveries are
-        required. So are the multicasts of another survivor. If a peer has failed, only its uniform ABCASTs and the
-        messages in `stable` are required.
+        If a peer is a survivor, or went on to a view with the survivor, all of the peer's deliveries are required. So
+        are the multicasts of every survivor. If a peer has failed, only its uniform ABCASTs and the messages in
+        `stable` are required.
+
+        Each rule applies only if the system promises the corresponding guarantee: VirtualSynchrony, UniformAgreement or
+        SafeIndication.
         """
         unpromised = self.ending.unpromised
         for span, is_ahead in peers:

@@ -80,8 +80,8 @@ def _in_view(end: End, last: LastView, is_abcast: bytes) -> Iterator[Conflict]:
 def _across_groups(end: End, is_abcast: bytes) -> Iterator[Conflict]:
     """Yields a conflict if the ABCASTs of all groups together cannot be delivered in one common order.
 
-    For a survivor, all deliveries count. For any other process, only the deliveries before its last view change count,
-    because that process may have failed afterwards.
+    For a survivor, all deliveries count. For any other process, the deliveries count only up to the last time that it
+    went from one view directly to another, because that process may have failed or left afterwards.
     """
     last_move: defaultdict[Log, float] = defaultdict(float)
     for spans in end.groups.values():
