@@ -5,7 +5,7 @@ job is ready, the claim waits in line, and is *offered* one later. The worker th
 starts an attempt, so a worker that fails while it waits uses up none. All changes of workers are idempotent, and can be
 repeated after a restart of the service.
 
-A job's *place* is a sequence number that orders the jobs of one priority. A job is *given back* if its worker was
+A job's *place* is a sequence number that orders the jobs of one priority. A worker may *give back* its job if it is
 interrupted. Such a job keeps its place, and the attempt does not count.
 
 Existing logs contain every kind of change that any release has sent. So a released kind keeps its exact effect, and a
@@ -78,7 +78,7 @@ class Taken(Stored, frozen=True):
 
     @property
     def times_given_back(self) -> int:
-        """How often an interrupted worker has returned the job to the queue since the job was put or retried."""
+        """How often the job has been returned to its old position by ``GiveBack`` since it was put or retried."""
         uncounted = self.token % (1 << COUNT_BITS) - self.attempts
         return uncounted % TOKENS_PER_RETRY
 
@@ -240,7 +240,8 @@ class Demote(Struct, array_like=True, gc=False, tag=15):
     """An update by which a worker returns its job, which becomes ready again after ``delay`` seconds.
 
     The job goes to the back of the queue, and its priority drops to the lowest among the jobs that are ready now,
-    unless its own is lower. The attempt counts as failed only if ``error`` is set.
+    unless its own is lower. The attempt counts as failed only if ``error`` is set. If that uses up the job's attempts,
+    the job is set aside instead.
     """
 
     ticket: str

@@ -19,7 +19,7 @@ These terms recur:
   watermark has been raised to it. Updates are acknowledged only in a covered view.
 - A checkpoint is *staged* while it is being written beside the log that it will replace. It consists of *chunks*.
 - A member is *sick* if its disk is slow or full, if it hangs, or if it is *flapping* (restarting again and again). It
-  then stays out of the service until it has been healthy for a *probation*.
+  then stays out of the service until it has been healthy for a *probation*, unless the service needs it.
 - A member *vouches* by confirming that it is healthy, so that a sick member can safely leave.
 - The *headroom* is the disk space that remains after each log has reserved room for its next checkpoint. When none is
   left, a member raises the *space alarm*, and the service refuses updates that add data.

@@ -81,7 +81,8 @@ class NewTools:
     async def ask_lobby(self, lobby: Service, nodes: Collection[str]) -> None:
         """Find out which of this member's new tools the waiting members at ``nodes`` have too.
 
-        Call this before restarting the service. A tool that all of them have can be enabled at once.
+        Call this before restarting the service. A tool that all of them have can be enabled at once, provided that they
+        are enough to acknowledge updates. Otherwise nobody is asked, and all new tools stay pending.
         """
         machine = self._driver.machine
         self._lacked, self._expected = self._new_to(machine.log), set(nodes)

@@ -92,8 +92,9 @@ order_of: Final = attrgetter("order")
 class LockQueue:
     """The granted locks and the waiting requests of one key or prefix, oldest first.
 
-    Requests are normally granted in order. But a request may overtake earlier ones if its outermost transaction already
-    holds or awaits an overlapping lock. The attribute ``kin`` includes all such requests.
+    Requests are normally granted in order. The attribute ``kin`` includes each request whose outermost transaction also
+    holds or awaits an overlapping lock. Some of these requests can overtake earlier ones, so they have to be examined
+    even if the first request still waits.
     """
 
     __slots__ = (
@@ -232,8 +233,9 @@ class LockTable:
         """Return whether the search for deadlocks can be skipped for the newest request, ``lock``.
 
         Suppose that two children of one transaction request the same lock, one directly after the other. Suppose also
-        that the second child has no other lock or request. Then nobody waits for the second child, and its ancestors
-        wait for nothing new. So the second request cannot complete a deadlock, and the result for that request is True.
+        that the second child has no other lock or request, and that no other queue overlaps the lock's own. Then nobody
+        waits for the second child, and its ancestors wait for nothing new. So the second request cannot complete a
+        deadlock, and the result for that request is True.
         """
         own, *others = self.overlapping(lock)
         branch = self.branch(lock)

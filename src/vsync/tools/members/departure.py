@@ -165,7 +165,8 @@ class Departure:
     async def _ask_until_not_needed(self) -> None:
         """Poll the other members until enough of them keep serving, or until all stopping members have finished.
 
-        In both cases they no longer need this member's log.
+        In both cases they no longer need this member's log. The polling also ends after ``SECONDS``, or if a poll fails
+        or times out.
 
         Spec: LoggedStop!Ask, LoggedStop!MayLeave.
         """
