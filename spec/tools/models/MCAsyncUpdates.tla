@@ -27,16 +27,17 @@ Next ==
 
 Spec == AsyncUpdatesInit /\ [][Next]_vars
 
-(* A case that the model must reach: a holder has sent an update while a    *)
-(* replica still lacks the update of an earlier holder. It shows that       *)
-(* nobody has waited for that replica.                                      *)
+(* TLC is meant to violate this invariant, to show that nobody waits for a  *)
+(* slow replica. In the violating state, the holder of the semaphore has    *)
+(* sent an update, while some replica still lacks the update of an earlier  *)
+(* holder.                                                                  *)
 SometimesLagsInv ==
     ~ \E m \in Member \cap Survivors, p \in Process :
         /\ phase[p] = "updating" /\ replica[m] = <<>> /\ Len(seen[p]) = 2
         /\ seen[p][1].sender # p /\ seen[p][2].sender = p
 
-(* A case that the model must reach: an update is lost although its sender  *)
-(* has released the semaphore.                                              *)
+(* TLC is meant to violate this invariant, to show that an update can be    *)
+(* lost although its sender has already released the semaphore.             *)
 SometimesLostAfterReleaseInv ==
     ~ \E x, v \in Sent : x.kind = "update" /\ v.kind = "V" /\ x \in causes[v] /\ IsLost(x)
 =============================================================================

@@ -3,6 +3,9 @@
 (* A model of GroupRpc that also records how each member's entry has ended. *)
 (* The guarantees of GroupRpc only compare the call's outcome with what the *)
 (* members have sent.                                                       *)
+(*                                                                          *)
+(* An entry is the handler that a member runs for the request. It can end   *)
+(* with a reply or an error, for example.                                   *)
 (****************************************************************************)
 EXTENDS MCGroupRpc
 

@@ -2,6 +2,10 @@
 (****************************************************************************)
 (* Bounds for model checking Prefetch: the numbers of updates and attempts, *)
 (* and of pieces in flight.                                                 *)
+(*                                                                          *)
+(* A joiner fetches a large state from a member, piece by piece, before it  *)
+(* joins the group. The member buffers the later changes for the joiner,    *)
+(* but may drop that buffer, and so forget the joiner, at any time.         *)
 (****************************************************************************)
 EXTENDS Prefetch
 
@@ -14,10 +18,11 @@ Next ==
                          \/ Forget(m) \/ Join(m) \/ Reject(m)
     \/ Skip \/ Receive \/ GiveUp \/ Leave
 
-(* Spec has the bounded runs, and LiveSpec adds that a member eventually    *)
-(* sends its last piece. In LiveSpec, the joiner has to give up only if the *)
-(* member has forgotten it. If it always had to give up, that would hide a  *)
-(* bug by which no fetch can succeed.                                       *)
+(* The runs of Prefetch within the bounds of this model. LiveSpec, below,   *)
+(* adds fairness: a member eventually sends the last piece of the state to  *)
+(* the joiner. The joiner must give up its fetch only if the member has     *)
+(* forgotten the joiner. If it had to give up in every case, that would     *)
+(* hide a bug by which no fetch can succeed.                                *)
 Spec     == PrefetchInit /\ [][Next]_vars
 LiveSpec == /\ Spec /\ WF_vars(Receive) /\ WF_vars((\A m \in Member : kept[m].ticket # copy.ticket) /\ GiveUp)
             /\ \A m \in Member : SF_vars(Len(pieces) < Window /\ Send(m, TRUE)) /\ WF_vars(Join(m))

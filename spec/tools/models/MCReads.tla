@@ -3,6 +3,12 @@
 (* Bounds for model checking Reads: the bounds of MCRecovery, and which     *)
 (* clients read. A call returns as soon as it can, because that places the  *)
 (* strictest demands on later calls.                                        *)
+(*                                                                          *)
+(* A client runs at each member. A read takes its result from the member's  *)
+(* replica, and waits until the updates in that result are confirmed, that  *)
+(* is, logged and answered by all members. To find that out, the member may *)
+(* send a barrier, a request that changes nothing. A script is a fixed      *)
+(* sequence of steps with which a run begins.                               *)
 (****************************************************************************)
 EXTENDS Reads, MCRecovery
 
@@ -14,9 +20,11 @@ VARIABLE readsLeft
 
 all == <<readsVars, bounds, readsLeft>>
 
-(* Member n may delay its steps even when no crash is left. That is so      *)
-(* while its client has yet to read, so that the read can find the member   *)
-(* in any state.                                                            *)
+(* An override for Lingers of MCRecovery. True if member n may still delay  *)
+(* its steps after the run has used up all crashes that the model allows.   *)
+(* The member may do so while its client can still make a read, so that the *)
+(* read can find the member in any state. It may always do so if the        *)
+(* constant Hurried is false.                                               *)
 ReaderLingers(n) == ~ Hurried \/ (n \in Readers /\ readsLeft > 0)
 
 OnlyFirstIsExcluded(name, n) == name # "crash" /\ (name = "shrink" => n = 1)
@@ -33,7 +41,8 @@ Passing(r) ==
 Answering(r) == {n \in Node \ r.heard : \E k \in {Answerable(n)} : k >= 0 /\ MayAnswerBarrier(n, k, r)}
 
 (* The client at the running member with the highest number makes the next  *)
-(* update.                                                                  *)
+(* update. The step is possible only if the script asks for an update, or   *)
+(* if the model's bound on updates allows another.                          *)
 Writes == MayUpdate /\ group # {} /\ Update(Greatest(group), NextId) /\ UNCHANGED readsLeft
 
 Reading ==
@@ -45,8 +54,8 @@ Watching ==
     /\ Free \/ NextIs("watch")
     /\ UNCHANGED <<dying, readsLeft>> /\ \E p \in Readers : \E k \in DOMAIN data[p] : Watch(p, k)
 
-\* Whether a step may change nothing. Random runs allow that, so that an idle service can wait until a fault is drawn
-\* (see MCReadsRandom).
+\* A switch that models override. True if the model may take a step that changes nothing, which by default it may not.
+\* Random runs allow such steps, so that an idle service can wait until a fault is drawn (see MCReadsRandom).
 MayIdle == FALSE
 Idle    == MayIdle /\ UNCHANGED all
 
@@ -66,17 +75,21 @@ ReadingNext ==
             ELSE (Choosing /\ Follows) \/ Writes \/ Reading \/ Watching \/ Idle
     /\ Assumptions' = TRUE
 
-(* The initial state. If the service is already running, each member has    *)
-(* passed a barrier in the current view.                                    *)
+(* The initial state. It is that of MCRecovery, and no client has made a    *)
+(* call yet. If the model begins with a running service, each member starts *)
+(* as if all members had already answered one of its barriers in the        *)
+(* current view.                                                            *)
 ReadingInit ==
     /\ Init /\ reads = {} /\ everywhere = [n \in Node |-> IF n \in group THEN 0 ELSE -1] /\ durable = everywhere
     /\ calls = <<>> /\ replies = <<>> /\ seen = [n \in Node |-> 1] /\ watched = seen /\ readsLeft = MaxReads
 
 ReadingSpec == ReadingInit /\ [][ReadingNext]_all
 
-(* A read may still come, or is waiting. TLC distinguishes states only by   *)
-(* ReadingEssence. Of the calls that have returned, that includes only what *)
-(* the clients have seen, and only while a read may still come.             *)
+(* True if a read is waiting to return, or if the model's bound on reads or *)
+(* the script may still allow another read. Only then does it matter what   *)
+(* the clients have seen. So ReadingEssence, the VIEW by which TLC tells    *)
+(* states apart, includes what they have seen only while this is true. It   *)
+(* leaves out all else about the calls that have returned.                  *)
 MayRead == readsLeft > 0 \/ script # <<>> \/ reads # {}
 
 ReadingEssence ==

@@ -10,6 +10,15 @@
 (* step's conditions a second time. That would hide a missing condition.    *)
 (* Here a script can also try a step at once, with only the conditions of   *)
 (* the specification.                                                       *)
+(*                                                                          *)
+(* A script is a fixed sequence of steps for the model to take. A mutant is *)
+(* a copy of the specification with one small bug. The watermarks are       *)
+(* counters that the cluster stores outside the logs. They record the       *)
+(* latest restart of the service, and the latest view in which an update    *)
+(* may have been confirmed. An update is confirmed when all members have    *)
+(* logged and answered it. An era begins when an operator forces a recovery *)
+(* or a quorum, or restores a backup. The founders are the nodes with which *)
+(* the cluster began.                                                       *)
 (****************************************************************************)
 EXTENDS MCReadsScripted
 
@@ -25,7 +34,8 @@ Wipe         == Try("wipe", 1)       \* the watermarks are lost altogether
 New          == Among("new", {})     \* as the first step: the service has never run
 
 (* The founders begin to run the service without logs. Their state counts   *)
-(* as one update, which client p has made.                                  *)
+(* as one update, which client p has made. This step prepares the script in *)
+(* which logs are added to a running service.                               *)
 RunUnlogged(p) ==
     LET Each(value, other) == [n \in Node |-> IF n \in Founders THEN value ELSE other] IN
     /\ Record(p, 1, "update") /\ sent' = {1} /\ group' = Founders /\ known' = [known EXCEPT !.starts = 1]
@@ -74,19 +84,23 @@ GuardsSpec == GuardsInit /\ [][GuardsNext]_all
 (* Steps out of turn                                                        *)
 (****************************************************************************)
 
-(* A script in which node 3 decides to restart the group, but is slow. The  *)
-(* other nodes restart the group first, confirm an update, and crash.       *)
+(* A script (a fixed sequence of steps) in which a node acts on an outdated *)
+(* decision. All members crash, and node 3 decides to restart the group,    *)
+(* but is slow to do so. Meanwhile nodes 1 and 2 restart the group, confirm *)
+(* an update, and crash.                                                    *)
 Slow ==
     Blackout \o At("restart", 3) \o At("restart", 1) \o At("create", 1) \o Settle \o Joins(2) \o Commit \o At("crash", 1) \o At("crash", 2)
 
 Delivered == Put \o At("deliver", 1) \o At("deliver", 2) \o At("deliver", 3)
 
-(* A script in which the majority excludes node 3, confirms an update, and  *)
-(* crashes. An operator then forces a quorum of node 3 alone.               *)
+(* A script (a fixed sequence of steps) in which nodes 1 and 2 exclude node *)
+(* 3, confirm an update without it, and crash. An operator then forces a    *)
+(* quorum of node 3 alone, although node 3 lacks the update.                *)
 Outvoted == At("shrink", 3) \o Put \o Only({1, 2}) \o At("crash", 1) \o At("crash", 2) \o Try("quorum", 3)
 
-(* A script after which nodes 1, 2 and 4 are the voters, and node 4 has     *)
-(* never had a member.                                                      *)
+(* A script (a fixed sequence of steps) that removes node 3 from the        *)
+(* cluster, and adds node 4 as a voter. Afterwards nodes 1, 2 and 4 are the *)
+(* voters. Node 4 has never run a member of the service, and so has no log. *)
 Beside == Pair \o At("add", 4) \o Settle \o At("promote", 4)
 
 OutOfTurn ==
@@ -119,15 +133,21 @@ Covering ==
 (* Restarts                                                                 *)
 (****************************************************************************)
 
-(* A script in which nodes 1 and 2 each log a view alone. The watermarks    *)
-(* are then lost, and both nodes decide to restart the group.               *)
+(* A script (a fixed sequence of steps) that prepares two competing         *)
+(* restarts of the group. First node 1 and then node 2 logs a view in which *)
+(* it is the only member. All members crash, and the watermarks, which      *)
+(* would show whose log is the latest, are lost. Nodes 1 and 2 then both    *)
+(* decide to restart the group.                                             *)
 BothAlone ==
     Fails(3) \o Settle \o Fails(2) \o Logs(1) \o Blackout \o Reloads({2}) \o Blackout \o Wipe
         \o Among("restart", {1, 3}) \o Among("restart", {2, 3})
 
-(* A script in which nodes 1 and 3 choose the same number for a restart of  *)
-(* the group. Node 1 logs three views under that number, but never raises   *)
-(* the watermark to them.                                                   *)
+(* A script (a fixed sequence of steps) in which two restarts of the group  *)
+(* get the same number, although each should have its own. After all        *)
+(* members have crashed, nodes 1 and 3 both decide to restart the group,    *)
+(* and choose the same number. Node 1 goes first, logs three views under    *)
+(* that number, and crashes. It never raises the watermark to any of these  *)
+(* views.                                                                   *)
 SameNumber ==
     Blackout \o At("restart", 3) \o At("restart", 1) \o At("create", 1) \o Only({1}) \o At("join", 2) \o Only({1})
         \o Fails(2) \o Only({1}) \o At("crash", 1)
@@ -169,10 +189,12 @@ Showing ==
 
 GuardScripts == Ended(OutOfTurn \cup Covering \cup Restarting \cup Showing)
 
-(* A few scripts that need a model of their own. The mutants that they      *)
-(* detect differ harmlessly from the specification in most runs. In a model *)
-(* with all scripts, the search for such a mutant would miss the run that   *)
-(* matters.                                                                 *)
+(* A small set of scripts (fixed sequences of steps), which one model uses  *)
+(* in place of Scripts. Each script detects a mutant, a copy of the         *)
+(* specification with one small bug. These mutants also differ from the     *)
+(* specification in many harmless runs. Among all the scripts of this       *)
+(* module, the search would miss the one run in which such a mutant does    *)
+(* harm, so these scripts have a model of their own.                        *)
 FewScripts ==
     Ended({Blackout \o At("lose", 1) \o At("lose", 2) \o At("lose", 3) \o Wipe \o Reloads({1, 2, 3}) \o Commit \o Blackout \o Reloads({2, 3}),
            Outvoted \o At("deliver", 3) \o At("read", 3) \o Try("pass", 3), Outvoted \o Commit \o Joins(1), Excluded, OnlyLearnerLeft,
@@ -184,40 +206,54 @@ FewScripts ==
 (* a watch remembers                                                        *)
 (****************************************************************************)
 
-(* Two scripts that force a recovery after a restore from a backup. In the  *)
-(* first, a longer log from before the restore is present too. In the       *)
-(* second, the restored log is lost, and only a log from before the restore *)
-(* is left.                                                                 *)
+(* A script (a fixed sequence of steps) in which an operator restores a     *)
+(* backup at node 2, and then forces a recovery of nodes 1 and 2. Node 1    *)
+(* still has a longer log from before the restore. OnlyOldLog, below, is a  *)
+(* similar script in which the restored log is lost, so that only a log     *)
+(* from before the restore is left.                                         *)
 BesideOldLog == At("copy", 1) \o Commit \o Blackout \o At("restore", 2) \o Among("force", {1, 2}) \o Settle
 OnlyOldLog   == Commit \o At("copy", 1) \o Blackout \o At("restore", 1) \o At("lose", 1) \o Among("force", {1, 2}) \o Settle
 
-(* Scripts in which a forced recovery at node 3 begins a new era, and the   *)
-(* watermarks are lost later. The logs that this era has given up are       *)
-(* either still there (GivenUpVouch), or have been replaced (NewLogsVouch). *)
+(* A script (a fixed sequence of steps) in which node 3 misses an update,   *)
+(* and all members crash. An operator forces a recovery from the log of     *)
+(* node 3, which begins a new era, and another update is confirmed. The two *)
+(* scripts below continue by losing the watermarks and restarting the       *)
+(* group. In GivenUpVouch, nodes 1 and 2 still have their logs from the old *)
+(* era. In NewLogsVouch, they have replaced those logs.                     *)
 NewEraAtThird == Behind \o At("force", 3) \o Settle \o Commit
 GivenUpVouch  == NewEraAtThird \o Blackout \o Wipe \o Reloads({1, 2}) \o Joins(2)
 NewLogsVouch  == NewEraAtThird \o Replaces(1) \o Replaces(2) \o Blackout \o Wipe \o Reloads({1, 2, 3}) \o Joins(2)
 
-(* A script in which only nodes 2 and 3 log a view of a new era, while      *)
-(* their old logs record both of them as having a log. Node 1 then          *)
-(* continues alone, and loses its log. The steps `first` may let node 2     *)
-(* raise the watermark to a view with node 1 before that.                   *)
+(* A script (a fixed sequence of steps) that tests whether a log's record   *)
+(* of the nodes with a log is wrongly trusted in a new era. The old logs of *)
+(* nodes 2 and 3 record that both nodes have a log. Node 1 begins a new     *)
+(* era, and both join, but node 1 does not log the view with all three.     *)
+(* Node 1 then confirms an update alone, and its log and the watermarks are *)
+(* lost. `first` is a script that runs before node 3 joins. It may let node *)
+(* 2 raise the watermark to the view of nodes 1 and 2.                      *)
 OldRecords(first) ==
     Blackout \o At("force", 1) \o Settle \o At("join", 2) \o Logs(1) \o At("serve", 2) \o At("write", 2) \o first
         \o At("join", 3) \o Logs(2) \o At("serve", 3) \o At("write", 3) \o OnlyAtFirst \o At("lose", 1) \o Wipe \o Reloads({1, 2, 3})
 
-(* A script in which the founder 3 never writes a log, and node 4 misses an *)
-(* update. Then node 1 is removed.                                          *)
+(* A script (a fixed sequence of steps) that removes a node while few nodes *)
+(* have the latest update. Node 3 is in the cluster from the beginning, but *)
+(* never writes a log. Node 4 is added, fails, and misses an update that    *)
+(* nodes 1 and 2 confirm. Then node 1 is removed from the cluster.          *)
 NeverLogged == New \o Reloads({1, 2, 3}) \o Joins(2) \o WithFour \o Fails(4) \o Commit \o At("remove", 1)
 
-(* Scripts that confirm an update while the founder 3 has no log, has an    *)
-(* outdated log, or has a member. The search may then remove any node.      *)
+(* Three scripts (fixed sequences of steps) that prepare the removal of a   *)
+(* node from the cluster. In each, the service starts for the first time,   *)
+(* and confirms an update. They differ in node 3, which has never joined    *)
+(* and has no log, has joined and failed, or is still a member. After the   *)
+(* script, TLC searches freely, and may remove any node.                    *)
 BeforeRemoval == {Reloads({1, 2, 3}) \o Joins(2) \o third \o Commit : third \in {<<>>, Joins(3) \o Fails(3), Joins(3)}}
 
 SometimesMustKeepInv == ~ (list.version > 0 /\ MustKeep(list) /\ holders \ (list.listed \cup lost) # {})
 
-(* A script in which node 3 reads the first of two updates, and a forced    *)
-(* quorum then begins an era with both updates.                             *)
+(* A script (a fixed sequence of steps) in which a new era begins while a   *)
+(* read waits to return. Node 3 applies an update and begins a read, and a  *)
+(* second update is sent. Nodes 1 and 2 crash. An operator then forces a    *)
+(* quorum of node 3 alone, which begins an era that has both updates.       *)
 ReadSpansEra == Put \o At("deliver", 3) \o At("read", 3) \o Put \o At("crash", 1) \o At("crash", 2) \o At("quorum", 3) \o Settle
 
 WatchesTwice == Commit \o Commit \o At("read", 1) \o At("watch", 1) \o At("watch", 1)
@@ -226,8 +262,9 @@ KeepingScripts ==
     Ended({BesideOldLog, OnlyOldLog, GivenUpVouch, NewLogsVouch, OldRecords(<<>>), OldRecords(Settle),
            NeverLogged, ReadSpansEra, WatchesTwice})
 
-(* A case that the model must reach: after a new era has begun, the group   *)
-(* has restarted from its logs without the watermarks.                      *)
+(* TLC is meant to violate this invariant, to show that the group can       *)
+(* restart from its logs alone, without the watermarks, even after an       *)
+(* operator has begun a new era.                                            *)
 SometimesVouchedInEraInv ==
     \A n \in group : ~ IsForced /\ forcedFrom \in 1..(replica[n].starts - 1) => replica[n].restarts[Len(replica[n].restarts)].sufficed
 =============================================================================

@@ -7,6 +7,14 @@
 (*                                                                          *)
 (* Nodes 1, 2 and 3 begin as the members of a view to which the watermark   *)
 (* has been raised. Node 4 is not listed.                                   *)
+(*                                                                          *)
+(* A script is a fixed sequence of steps for the model to take. The         *)
+(* watermarks are counters that the cluster stores outside the logs. They   *)
+(* record the latest restart of the service, and the latest view in which   *)
+(* an update may have been confirmed. An update is confirmed when all       *)
+(* members have logged and answered it. An era begins when an operator      *)
+(* forces a recovery or a quorum, or restores a backup. A node is listed if *)
+(* it is in the cluster's list of nodes.                                    *)
 (****************************************************************************)
 EXTENDS MCReads
 
@@ -24,8 +32,10 @@ Joins(n)     == At("join", n) \o Settle
 Reloads(Q)   == Among("restart", Q) \o Settle
 Commit       == Put \o Settle
 
-(* A script in which node n loses its log and joins again. An update that   *)
-(* the group lacks is then on too few disks.                                *)
+(* A script (a fixed sequence of steps) in which node n loses its log, and  *)
+(* joins the group again to get the group's state. Other scripts use it to  *)
+(* expose a wrong restart. If the group lacks a confirmed update that the   *)
+(* lost log had, that update is now on too few disks.                       *)
 Replaces(n) == At("lose", n) \o Joins(n)
 
 Ended(scripts) == {each \o Among("stop", {}) : each \in scripts}
@@ -40,32 +50,44 @@ Alone      == Fails(2) \o Fails(3) \o Commit \o Joins(2)
 BackAlone  == Blackout \o Reloads({1}) \o Commit \o Joins(2)
 Excluded   == At("shrink", 3) \o Put \o Only({1, 2}) \o At("read", 3)
 
-(* Two scripts in which node 3 updates and then reads. It needs no barrier  *)
-(* after its own update, even in the next view (OwnUpdate), unless it has   *)
-(* applied a further update (OwnAndNext).                                   *)
+(* A script (a fixed sequence of steps) in which node 3 reads after its own *)
+(* update has returned, and reads again in the next view. Node 3 knows that *)
+(* its replica is confirmed, so a plain read need not ask the other members *)
+(* with a barrier. In OwnAndNext, below, node 3 has also applied a further  *)
+(* update, so its read does need a barrier.                                 *)
 OwnUpdate == Commit \o At("read", 3) \o Fails(2) \o Settle \o At("read", 3)
 OwnAndNext == Put \o Logs(3) \o Put \o At("deliver", 3) \o Logs(1) \o Logs(2) \o At("read", 3)
 
-(* A script in which only node 1 logs the last view, and then restarts the  *)
-(* group alone.                                                             *)
+(* A script (a fixed sequence of steps) in which node 3 fails, and only     *)
+(* node 1 logs the view without node 3. All members then crash, and node 1  *)
+(* tries to restart the group alone.                                        *)
 EarlyView == Fails(3) \o Only({1}) \o Blackout \o Reloads({1})
 
-(* A script in which node 3 misses a confirmed update, and then all members *)
-(* crash.                                                                   *)
+(* A script (a fixed sequence of steps) that leaves the log of node 3       *)
+(* behind the others. Node 3 fails, nodes 1 and 2 confirm an update without *)
+(* it, and then they crash too.                                             *)
 Behind == Fails(3) \o Commit \o Blackout
 
 FromBehind == Behind \o Reloads({3}) \o Replaces(1)
 
-(* A script in which node 3 logs an update that is never confirmed, and     *)
-(* returns only after the other nodes have restarted the group.             *)
+(* A script (a fixed sequence of steps) in which a joiner's log has an      *)
+(* update that the group lacks. Only node 3 logs the update, so it is never *)
+(* confirmed, and all members crash. Nodes 1 and 2 restart the group, and   *)
+(* then node 3 joins.                                                       *)
 Longer == Put \o Only({3}) \o Blackout \o Reloads({1, 2}) \o Joins(2) \o Joins(3)
 
-(* A script in which node 1 answers two updates, and fails. The flush may   *)
-(* drop or swap these updates.                                              *)
+(* A script (a fixed sequence of steps) in which the log of node 1 may come *)
+(* to disagree with the other logs. Node 1 alone logs and answers two       *)
+(* updates, and fails. The flush among the survivors may drop or swap these *)
+(* updates. All members then crash, node 2 restarts the group, and node 1   *)
+(* joins.                                                                   *)
 Reordered == Put \o Put \o Only({1}) \o Fails(1) \o Logs(2) \o Logs(3) \o Settle \o Blackout \o Reloads({2}) \o Joins(1)
 
-(* A script in which node 3 decides to restart the group, but the other     *)
-(* nodes do so first.                                                       *)
+(* A script (a fixed sequence of steps) in which a node acts on an outdated *)
+(* decision. All members crash, and node 3 decides to restart the group.    *)
+(* Before it does so, nodes 1 and 2 restart the group, confirm an update,   *)
+(* and crash. Node 3 then tries to continue with its restart, although it   *)
+(* lacks the update.                                                        *)
 Overtaken ==
     Blackout \o At("restart", 3) \o At("restart", 1) \o At("create", 1) \o Settle \o Joins(2) \o Commit
         \o At("crash", 1) \o At("crash", 2) \o Settle \o Replaces(1)
@@ -96,54 +118,73 @@ Doubted   == Behind \o At("lose", 1) \o At("lose", 2) \o Forget \o Reloads({1, 2
 Vouched   == Behind \o Forget \o Reloads({1, 2}) \o Joins(2)
 AllIsLost == Commit \o Blackout \o At("lose", 1) \o At("lose", 2) \o At("lose", 3) \o Forget \o Reloads({1, 2, 3}) \o Joins(2)
 
-(* Pair is a script that leaves nodes 1 and 2 as the only nodes with a log. *)
-(* In OnlyAtFirst, node 1 restarts alone, and confirms an update that no    *)
-(* other log has. In Unaware, its log and the watermarks are then lost.     *)
+(* A script (a fixed sequence of steps) that removes node 3 from the        *)
+(* cluster, so that only nodes 1 and 2 count as having a log. The two       *)
+(* scripts below can follow it. In OnlyAtFirst, node 1 restarts the group   *)
+(* alone, and confirms an update that no other log has. In Unaware, the log *)
+(* of node 1 and the watermarks are lost, and the nodes try to restart the  *)
+(* group.                                                                   *)
 Pair        == At("remove", 3) \o Fails(3) \o Settle
 OnlyAtFirst == Blackout \o Reloads({1}) \o Commit \o Blackout
 Unaware     == At("lose", 1) \o Forget \o Reloads({1, 2, 4}) \o Joins(1)
 
-(* Two scripts in which nodes 2 and 4 wrongly look like a majority of the   *)
-(* nodes with a log, after node 1 has confirmed an update alone. In         *)
-(* OtherHolders, node 4 joined before, but only 2 and 4 have logged that    *)
-(* view. In LateVoter, node 4 was a learner then, and got its vote later.   *)
+(* A script (a fixed sequence of steps) that tempts nodes 2 and 4 to        *)
+(* restart the group without a confirmed update. Node 4 joins nodes 1 and   *)
+(* 2, but node 1 does not log that view. After a crash, node 1 restarts the *)
+(* group alone, and confirms an update. Its log and the watermarks are then *)
+(* lost. By their own logs, nodes 2 and 4 wrongly look like a majority of   *)
+(* the nodes that have a log. In LateVoter, below, they do so because node  *)
+(* 4 joins as a learner, and becomes a voter only after the update.         *)
 OtherHolders ==
     Pair \o At("add", 4) \o Settle \o At("promote", 4) \o Settle \o At("join", 4) \o Only({2, 4}) \o OnlyAtFirst \o Unaware
 LateVoter == Pair \o WithLearner \o OnlyAtFirst \o At("promote", 4) \o Unaware
 
-(* A script in which node 1 confirms an update alone, and is removed while  *)
-(* it is down. Node 2 then looks like the only node with a log.             *)
+(* A script (a fixed sequence of steps) that tempts node 2 to restart the   *)
+(* group without a confirmed update. Node 1 confirms the update alone,      *)
+(* crashes, and is removed from the cluster. The watermarks are then lost,  *)
+(* so node 2 looks like the only node that has a log.                       *)
 RemovedHolder == Pair \o Fails(1) \o Logs(2) \o OnlyAtFirst \o At("remove down", 1) \o Forget \o Reloads({2}) \o Commit
 
-(* A script in which the cluster grows, and the logs record that. These     *)
-(* logs are then enough to restart the group without the watermarks.        *)
+(* A script (a fixed sequence of steps) in which node 4 is added to the     *)
+(* cluster, and the logs record that it has a log too. All members then     *)
+(* crash, and the watermarks and the log of node 1 are lost. The other      *)
+(* three logs must be enough to restart the group.                          *)
 Grown == WithFour \o Commit \o Blackout \o At("lose", 1) \o Forget \o Reloads({1, 2, 3, 4}) \o Joins(1)
 
-(* A script in which node 3 restarts the group and logs that, without the   *)
-(* other nodes knowing. These then restart without the watermarks, and      *)
-(* confirm an update. Finally node 3 comes back alone.                      *)
+(* A script (a fixed sequence of steps) with a restart of the group that    *)
+(* the other nodes do not know of. Node 3 restarts the group, logs that     *)
+(* restart, and crashes. The watermarks are lost, and nodes 1 and 2 restart *)
+(* the group and confirm an update. After they have crashed too, node 3     *)
+(* tries to restart the group alone, although it lacks the update.          *)
 HiddenStart ==
     Fails(3) \o Logs(1) \o Logs(2) \o Blackout \o Reloads({3}) \o At("join", 1) \o Only({3}) \o Blackout
         \o Forget \o Reloads({1, 2}) \o Joins(2) \o Commit \o Blackout \o Reloads({3}) \o Replaces(1)
 
 Forced == Behind \o At("force", 3) \o Settle \o Commit \o At("read", 3) \o Joins(1)
 
-(* A script in which the majority excludes node 3, confirms an update, and  *)
-(* crashes. An operator then forces a quorum of node 3 alone.               *)
+(* A script (a fixed sequence of steps) in which nodes 1 and 2 exclude node *)
+(* 3, confirm an update without it, and crash. An operator then forces a    *)
+(* quorum of node 3 alone. Node 3 makes an update and a read, and node 1    *)
+(* tries to join it.                                                        *)
 Overruled ==
     At("shrink", 3) \o Put \o Only({1, 2}) \o At("crash", 1) \o At("crash", 2) \o At("quorum", 3) \o Commit
         \o At("read", 3) \o Joins(1)
 
-(* A script in which node 3 still runs in the old view when an operator     *)
-(* forces node 1, which has lost its log, to restart the group.             *)
+(* A script (a fixed sequence of steps) in which an operator forces a       *)
+(* recovery while an old member still runs. Node 3 has been excluded        *)
+(* without noticing, and node 1 has lost its log. The operator forces node  *)
+(* 1 to restart the group, and a further update is sent.                    *)
 StillRunning ==
     Put \o Only({1, 2}) \o Among("shrink", {1, 2, 3}) \o At("crash", 2) \o At("lose", 1) \o At("force", 1)
         \o Only({1}) \o Put \o Only({1}) \o Settle
 
 Restores == At("copy", 1) \o Commit \o Blackout \o At("restore", 2) \o Reloads({1, 2, 3}) \o Replaces(1) \o Commit \o Joins(3)
 
-(* Scripts that only lead to a starting point, from which TLC searches      *)
-(* freely.                                                                  *)
+(* A set with one script (a fixed sequence of steps), which a model uses in *)
+(* place of Scripts. The script adds node 4 to the cluster and the group,   *)
+(* and TLC searches freely from there. AfterMissing, below, does the same   *)
+(* for the state in which node 3 has missed an update and all members have  *)
+(* crashed.                                                                 *)
 AfterGrowth  == {WithFour}
 AfterMissing == {Behind}
 
@@ -157,14 +198,18 @@ SometimesLostAloneInv == ~ (Latest # <<>> /\ ~ IsTrusted(known) /\ Copies = {})
 (* Progress                                                                 *)
 (****************************************************************************)
 
-(* The scripts that must run to their end, because no rule should refuse    *)
-(* any of their steps.                                                      *)
+(* The scripts (fixed sequences of steps) with which a model checks         *)
+(* progress. No rule should refuse any of their steps, so each must run to  *)
+(* its end. TLC reports a script that gets stuck as a deadlock.             *)
 FinishingScripts ==
     Ended({Unlogged, LoggedOnce, Alone, BackAlone, Longer, Reordered, OlderCopy("put back", {1, 3}), NewHost, Vouched,
            Grown, Overruled, SubSeq(Restores, 1, Len(Restores) - 2), SubSeq(Forced, 1, Len(Forced) - 2)})
 
-(* The script is over, all members are serving, and all their updates are   *)
-(* confirmed. A run that stops in any other state counts as a deadlock.     *)
+(* True if a scripted run has ended well. The script is over, no read is    *)
+(* waiting, and every confirmed update has returned. All members are        *)
+(* serving, and have exactly the confirmed updates. A model uses this as an *)
+(* override for MayIdle, which allows a step that changes nothing. So TLC   *)
+(* reports a deadlock if a run stops in any other state.                    *)
 HasFinished ==
     /\ Head(script)[1] = "stop" /\ reads = {} /\ Elements(Latest) \subseteq DOMAIN replies
     /\ group # {} /\ \A n \in group : phase[n] = "serving" /\ data[n] = Latest /\ covered[n] = known.view

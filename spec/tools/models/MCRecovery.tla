@@ -9,6 +9,14 @@
 (* soon as they are due, in a fixed order. That loses few behaviours: as    *)
 (* far as a crash is concerned, a member that writes at once looks like one *)
 (* that has got its update later.                                           *)
+(*                                                                          *)
+(* A script is a fixed sequence of steps. The environment chooses the       *)
+(* updates, crashes, faults and actions of an operator. The founders are    *)
+(* the nodes with which the cluster begins. The watermark is a counter that *)
+(* the cluster stores outside the logs. Members raise it to their view      *)
+(* before they answer any update in that view. An update is confirmed when  *)
+(* all members have logged and answered it. An era begins when an operator  *)
+(* forces a recovery or a quorum, or restores a backup.                     *)
 (****************************************************************************)
 EXTENDS Recovery, TLC
 
@@ -31,8 +39,9 @@ bounds == <<script, left, dying>>
 
 Scripts == {<<>>}
 
-\* Two conditions that other models override. MayTake limits the steps to those that Lifecycle lets a node take.
-\* IsDrawn limits the faults to the one that a random run has drawn.
+\* A hook that other models override, to forbid steps. True if node n may take the step called `name`, which by default
+\* it always may. One override allows only the steps that the node's state in Lifecycle permits. IsDrawn, below, is a
+\* similar hook, by which a random run allows only the fault that it has drawn.
 MayTake(name, n) == TRUE
 IsDrawn(name)    == TRUE
 
@@ -44,8 +53,9 @@ Awake == {n \in Node : phase[n] # "waiting"}
 
 Duties == <<"create", "claim", "compare", "cover", "answer", "sync", "write", "raise", "serve", "era", "list", "deliver">>
 
-(* How many updates member n may answer; -1 if it may not even answer a     *)
-(* barrier.                                                                 *)
+(* The greatest k such that member n may now acknowledge the first k        *)
+(* updates in its replica. The result is -1 if the member may not answer    *)
+(* any request yet, not even a barrier (a request that changes nothing).    *)
 Answerable(n) ==
     IF phase[n] # "serving" \/ ~ NamesItsView(n) THEN -1
     ELSE Greatest({-1} \cup {k \in inherited[n]..Len(data[n]) :
@@ -88,17 +98,25 @@ Does(duty, n) ==
       [] duty = "list"    -> LearnList(n)
       [] duty = "deliver" -> Deliver(n)
 
-(* Whether member n may still delay its steps when no crash is left.        *)
+(* True if member n may still delay its steps after the run has used up all *)
+(* crashes that the model allows. By default it may, unless a model sets    *)
+(* the constant Hurried to make the search smaller. Models with reads       *)
+(* override this definition.                                                *)
 Lingers(n) == ~ Hurried
 
-(* Member n may delay this step. Only the first raise to a view changes the *)
-(* watermark, so the raises of the other members are not delayed.           *)
+(* True if member n may delay the step named `duty`, instead of taking it   *)
+(* as soon as it is due. The step must be in the constant Lazy. Also, a     *)
+(* script must be running, a crash must still be allowed, or Lingers(n)     *)
+(* must hold. A raise of the watermark is not delayed if the watermark is   *)
+(* already at the member's view, because such a raise changes nothing.      *)
 IsLazy(duty, n) ==
     /\ duty \in Lazy /\ (duty = "raise" => known.view # PositionOf(replica[n]))
     /\ script # <<>> \/ left.crash + left.blackout > 0 \/ Lingers(n)
 
-(* The first step of a member that is due and satisfies Counts, as a set    *)
-(* with at most one element.                                                *)
+(* The next step that some member has to take, as a set with one pair       *)
+(* <<duty, node>>, or the empty set if no step is due. `duty` names the     *)
+(* kind of step, and the kinds are tried in the fixed order of Duties. Only *)
+(* steps for which Counts(duty, node) is true are considered.               *)
 FirstDue(Counts(_, _)) ==
     LET Ready(i, n) == IsDue(Duties[i], n) /\ Counts(Duties[i], n) /\ MayTake(Duties[i], n)
         RECURSIVE From(_, _)
@@ -117,8 +135,11 @@ UrgentStep(step) ==
 (* The choices of the environment                                           *)
 (****************************************************************************)
 
-(* The environment's step with this name, for node n. Some steps also use   *)
-(* the set of nodes Q.                                                      *)
+(* The environment's step with this name, for node n. `name` selects an     *)
+(* action of Recovery, such as "crash" or "restart". Some actions also use  *)
+(* the set of nodes Q, for example as the nodes that take part in a         *)
+(* restart. Any other name is that of a member's own step, such as "write", *)
+(* which n takes if it is due.                                              *)
 Chooses(name, n, Q) ==
     CASE name = "restart"     -> RestartGroup(n, Q)
       [] name = "join"        -> \E m \in group : JoinGroup(n, m)
@@ -146,11 +167,16 @@ Takes(name, n, Q) ==
 Free        == script = <<>> /\ UNCHANGED <<script, left>>
 Spend(kind) == script = <<>> /\ left[kind] > 0 /\ left' = [left EXCEPT ![kind] = @ - 1] /\ UNCHANGED script
 
-(* Nothing happens; the script has waited for the members to `name`.        *)
+(* Nothing happens; the script has waited for the members to `name`. This   *)
+(* formula only removes the first entry from the script, and requires that  *)
+(* the entry is called `name`. The action that uses the formula carries out *)
+(* the entry's step, if there is one.                                       *)
 NextIs(name) == script # <<>> /\ Head(script)[1] = name /\ script' = Tail(script) /\ UNCHANGED left
 
-(* Takes the next step of the script. The entry "settle" lets the members Q *)
-(* take all steps that are due, before the script continues.                *)
+(* Takes the next step of the script. Each entry of the script has the name *)
+(* of a step and a set of nodes, one of which takes the step. The entry     *)
+(* "settle" is special: its nodes take all their steps that are due, and    *)
+(* only then does the script continue.                                      *)
 Scripted ==
     /\ script # <<>>
     /\ \E name \in {Head(script)[1]}, Q \in {Head(script)[2]} :
@@ -162,13 +188,16 @@ Scripted ==
 
 LazyStep == Free /\ \E duty \in Lazy, n \in Node : Takes(duty, n, {})
 
-\* The nodes in Q that need to try a restart of the group. Only a member whose log goes farthest can succeed, and
-\* leaving out the others saves TLC most of its time.
+\* The nodes among the waiting nodes Q that the model lets try to restart the group. Normally these are the nodes with
+\* the most advanced logs, since only they can succeed, and leaving out the others saves TLC most of its time. Once a
+\* backup has been restored, all nodes in Q may try.
 Candidates(Q) == IF known.era > 0 THEN Q ELSE Farthest([m \in Q |-> log[m]])
 
 (* The steps that follow a failure: members try to restart or join the      *)
-(* group, failed members leave the view, and excluded members end. Two      *)
-(* members restart at the same time only if "create" is in Lazy.            *)
+(* group, failed members leave the view, and excluded members end. The      *)
+(* model normally lets only one member at a time try to restart the group.  *)
+(* Two can do so at once only if members may delay creating the group, that *)
+(* is, if the constant Lazy contains "create".                              *)
 Recovering ==
     /\ Free
     /\ \/ /\ group = {} /\ ("create" \in Lazy \/ \A n \in Node : phase[n] # "restarting")
@@ -181,9 +210,10 @@ Crashing ==
     \/ IsDrawn("crash") /\ Spend("crash") /\ \E n \in group : Takes("crash", n, {}) \/ Takes("shrink", n, {n})
     \/ IsDrawn("blackout") /\ Spend("blackout") /\ Takes("blackout", 1, {})
 
-(* A fault or an operator's action happens. Only a member that is down      *)
-(* loses its log here. A running member has to crash first, which counts    *)
-(* against the bound on crashes.                                            *)
+(* A fault or an operator's action happens. The constant Faults names the   *)
+(* possible ones, and the model allows only MaxFaults of them in a run. A   *)
+(* node can lose its log only while its member is down. So a running member *)
+(* has to crash first, which counts against the model's bound on crashes.   *)
 Faulting ==
     /\ Spend("fault")
     /\ \E name \in {each \in Faults : IsDrawn(each)} :
@@ -207,8 +237,9 @@ Next ==
 (****************************************************************************)
 
 (* The state after the founders have joined one by one, and have raised the *)
-(* watermark to their view. The model MCRecoveryFirstStart shows that this  *)
-(* state is reachable.                                                      *)
+(* watermark to their view. A model uses this as its initial state to skip  *)
+(* the first start of the service. The model MCRecoveryFirstStart shows     *)
+(* that the state is reachable.                                             *)
 RunningInit ==
     \E count \in {Cardinality(Founders)} :
     \E mark \in {[Restarted(NoMark, 1, 1, FALSE) EXCEPT !.view = count, !.nodes = [i \in 1..count |-> i], !.holders = Founders]} :
@@ -231,9 +262,11 @@ Init ==
 
 Spec == Init /\ [][Next]_<<vars, bounds>>
 
-(* The answers that may still confirm an update. TLC distinguishes states   *)
-(* only by Essence, which leaves out the other answers and all else that no *)
-(* later step reads.                                                        *)
+(* The members' answers to updates that can still affect a run, because     *)
+(* they may yet help to confirm an update. Such an answer covers an         *)
+(* unconfirmed update, and some node of the answer's view has not yet moved *)
+(* on to a later view. Essence, the VIEW by which TLC tells states apart,   *)
+(* leaves out all other answers, and all else that no later step reads.     *)
 OpenAnswers ==
     {a \in answers : /\ ~ IsPrefix(a.version, Latest)
                      /\ \E n \in a.nodes : replica[n].starts = a.view[1] /\ replica[n].view <= a.view[2]}
@@ -256,16 +289,19 @@ SometimesDiscardsInv == \A n \in Node : fate[n] # "unacknowledged"
 SometimesRefusedInv  == NoRefusalInv
 SometimesDoubtedInv  == ~ (HasRestarted /\ known.doubted # NoPosition)
 
-(* A case that the model must reach: two logs of the same view have         *)
-(* different updates at the same position.                                  *)
+(* TLC is meant to violate this invariant, to show that two logs that end   *)
+(* in the same view can have different updates at the same position.        *)
 SometimesEndsDifferInv ==
     \A n, m \in Node : PositionOf(log[n]) = PositionOf(log[m]) => IsPrefix(stored[n], stored[m]) \/ IsPrefix(stored[m], stored[n])
 
-(* A case that the model must reach: a new era has confirmed updates, and   *)
-(* lacks an update that was confirmed before that era.                      *)
+(* TLC is meant to violate this invariant, to show that an operator can     *)
+(* give up data. In the violating state, a new era has confirmed updates,   *)
+(* but lacks an update that was confirmed in an earlier era.                *)
 SometimesGivesUpInv == Latest = <<>> \/ \A i \in DOMAIN history : Elements(history[i]) \subseteq Elements(Latest)
 
-(* A case that the model must reach: the data relies on a node that has     *)
-(* replaced a founder.                                                      *)
+(* TLC is meant to violate this invariant, to show that a node can be       *)
+(* replaced. In the violating state, the confirmed updates rely on the disk *)
+(* of a node that was added later, and no longer on the disk of one of the  *)
+(* original nodes.                                                          *)
 SometimesReplacedInv == ~ (Latest # <<>> /\ holders \ Founders # {} /\ Founders \ holders # {})
 =============================================================================

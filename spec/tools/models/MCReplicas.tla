@@ -2,6 +2,8 @@
 (****************************************************************************)
 (* Bounds for model checking Replicas: the first members, and who may       *)
 (* crash. Each update may raise at any of the members.                      *)
+(*                                                                          *)
+(* To raise means to raise an exception while applying the update.          *)
 (****************************************************************************)
 EXTENDS Replicas, TLC
 
@@ -17,6 +19,8 @@ Next ==
 Spec == ReplicasInit(Founders) /\ [][Next]_vars
 
 (* A member's logical clock jumps ahead, at most to the number of updates.  *)
+(* The code advances this clock without applying an update, for example at  *)
+(* each new view. Only the runs of JumpingSpec include this step.           *)
 Jump        == \E p \in Member, to \in Update : Advance(p, to)
 JumpingSpec == ReplicasInit(Founders) /\ [][Next \/ Jump]_vars
 

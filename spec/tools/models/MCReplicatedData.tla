@@ -16,8 +16,10 @@ Next == Calling \/ Join(3) \/ Exclude(1) \/ Work
 
 Spec == ReplicatedDataInit({1, 2}) /\ [][Next]_vars
 
-(* The calls of a second model, in which no member joins or leaves. Member  *)
-(* 2 writes, then either member writes, and then member 2 reads.            *)
+(* The calls that the processes make in the model with two writes           *)
+(* (TwoWritesSpec), in which no member joins or leaves. Member 2 begins a   *)
+(* write, then either member begins a write, and then member 2 begins a     *)
+(* read.                                                                    *)
 Writing ==
     \/ Len(calls) = 0 /\ \E kind \in Writes : Call(2, kind, FALSE)
     \/ Len(calls) = 1 /\ \E p \in {1, 2}, kind \in Writes : Call(p, kind, FALSE)
@@ -25,9 +27,10 @@ Writing ==
 
 TwoWritesSpec == ReplicatedDataInit({1, 2}) /\ [][Writing \/ Work]_vars
 
-(* The calls of a third model, in which any process may join and be         *)
-(* excluded. Process 1 begins alone and updates. Then process 2 reads       *)
-(* twice, each time after the previous call has returned.                   *)
+(* The calls that the processes make in the model in which any process may  *)
+(* join and be excluded (ViewsSpec). Process 1, which is the only member at *)
+(* first, makes an update. Then process 2 makes a linearizable read and a   *)
+(* plain read. Each call begins after the previous one has returned.        *)
 InTurn ==
     /\ Returned = DOMAIN calls
     /\ \/ Len(calls) = 0 /\ Call(1, "update", FALSE)

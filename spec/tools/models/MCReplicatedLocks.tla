@@ -24,14 +24,19 @@ all == <<vars, ordering, numbering, locking, line, slow, turn>>
 
 Quintet == <<S, A, B, C, D>>
 
-(* A line of the script. Member p makes the call `call`, unless that is "". *)
-(* From then on, no packet arrives on the given links.                      *)
+(* Builds one line of the script, the fixed sequence of calls that this     *)
+(* model plays. In this line, member p makes the call `call`, which is      *)
+(* "update", "ask" (for the lock), or "" for no call. `links` is a set of   *)
+(* pairs <<sender, receiver>> between which no packet arrives until the     *)
+(* next line.                                                               *)
 Line(p, call, links) == [by |-> p, call |-> call, slow |-> links]
 
 PastA == {S} \X {B, C, D}
 
-(* In this script, S sends two updates, and their positions in the total    *)
-(* order reach only A. Then A asks for the lock, just ahead of B.           *)
+(* The fixed sequence of calls and slow links that this model plays. Member *)
+(* S multicasts two updates, but only member A learns their positions in    *)
+(* the total order. Then A asks for the lock, and its request is ordered    *)
+(* just ahead of a request of member B.                                     *)
 Script ==
     <<Line(S, "update", {<<A, S>>}),
       Line(S, "update", {<<A, S>>}),
@@ -65,7 +70,9 @@ Untold     == {p \in Members(LastView) : known[p] < Len(views)}
 Senders(p) == {q \in Process : net[q][p] # <<>> /\ <<q, p>> \notin slow}
 Receivers  == {p \in Process : Senders(p) # {}}
 
-(* The next line of the script is played.                                   *)
+(* The next line of the script is played. The line's member makes its call, *)
+(* if the line has one. The links that the line names deliver no packets    *)
+(* until the next line.                                                     *)
 Continue ==
     /\ line \in DOMAIN Script
     /\ \E p \in {Script[line].by}, call \in {Script[line].call} :
@@ -101,18 +108,23 @@ Excluded == Process \ Members(LastView)
 
 Deliveries(p) == SelectSeq(history[p], LAMBDA e : e.event = "deliver")
 
-(* An excluded member has delivered in another order than a survivor.       *)
+(* TLC is meant to violate this invariant, to show that an excluded member  *)
+(* can deliver messages in another order than a survivor does.              *)
 SometimesOtherOrderInv ==
     \A p \in Excluded, q \in Members(LastView) : \A x \in {Deliveries(p)}, y \in {Deliveries(q)} :
         \A i \in DOMAIN x \cap DOMAIN y : x[i].message = y[i].message
 
-(* An excluded member still holds the lock that a survivor has got since.   *)
+(* TLC is meant to violate this invariant, to show that an excluded member  *)
+(* can still hold the lock after a survivor has been granted the same lock. *)
 SometimesStaleHolderInv ==
     ~ \E p \in Excluded, q \in Members(LastView) : {stage[p], stage[q]} \subseteq {"holding", "committing"}
 
-(* A survivor reads under a lock that the flush has granted.                *)
+(* TLC is meant to violate this invariant, to show that a transaction can   *)
+(* hold the lock and read while its member is still in the flush that       *)
+(* precedes a new view.                                                     *)
 SometimesGrantedInFlushInv == \A p \in Process : ~ (stage[p] = "holding" /\ Blocked(p))
 
-(* Both transactions have committed.                                        *)
+(* TLC is meant to violate this invariant, to show that the transactions of *)
+(* members A and B can both commit.                                         *)
 SometimesBothCommitInv == ~ (stage[A] = "committed" /\ stage[B] = "committed")
 =============================================================================

@@ -18,8 +18,10 @@ Next ==
 
 Spec == RolloutInit(1) /\ [][Next]_vars
 
-(* The fair runs. The number of views is bounded, so some view eventually   *)
-(* lasts long enough for the tool to be enabled.                            *)
+(* The runs for checking liveness, with fairness for the steps that propose *)
+(* and enable a new tool in the group. The model bounds the number of       *)
+(* views, so some view eventually lasts long enough for the tool to be      *)
+(* enabled.                                                                 *)
 LiveSpec == Spec /\ WF_vars(Propose) /\ WF_vars(Enable(number))
 
 SometimesAllUseItInv == ~ (In = Member /\ \A p \in In : copy[p] > 0)

@@ -3,6 +3,8 @@
 (* Bounds for model checking Semaphores: three owners and three semaphores. *)
 (* The first owner may fail, and may have taken the first semaphore in such *)
 (* a way that its failure does not free it.                                 *)
+(*                                                                          *)
+(* An owner is a task that takes (P) and releases (V) semaphores.           *)
 (****************************************************************************)
 EXTENDS Semaphores, TLC
 
@@ -16,8 +18,10 @@ Next ==
 
 Spec == SemaphoresInit /\ [][Next]_vars
 
-(* The steps of a model in which the first owner's task may await each of   *)
-(* the other owners, and no owner fails.                                    *)
+(* The steps of a model in which a task can wait for another task, as well  *)
+(* as for a semaphore. The tasks (owners) take and release semaphores, and  *)
+(* none fails. Task 1 may also begin to await another task that is waiting  *)
+(* for a semaphore, unless task 1 is itself waiting for one.                *)
 NextAwaiting ==
     \/ \E o \in Owner, s \in Name : P(o, s, TRUE) \/ V(o, s)
     \/ \E o \in Owner \ {1} : (\A s \in Name : 1 \notin Waiters(lines, s)) /\ Await(o, {1})

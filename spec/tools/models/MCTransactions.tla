@@ -3,6 +3,10 @@
 (* Bounds for model checking Transactions. There are two outermost          *)
 (* transactions, and the first has two children. One key is read and        *)
 (* written, and the other key is only written.                              *)
+(*                                                                          *)
+(* A transaction is named by its path, so <<1, 2>> is the second child of   *)
+(* the outermost transaction <<1>>. A transaction that is retried after a   *)
+(* deadlock has an age, which gives its requests for locks priority.        *)
 (****************************************************************************)
 EXTENDS Transactions, TLC
 
@@ -14,15 +18,18 @@ Modes  == OneKey \cup {<<<<"y">>, TRUE>>}
 Age(t) == 0
 Asked(t, m) == Lock(t, m[1], m[2], m[1] = <<>>, Age(t))
 
-(* The bounds of a second model: three transactions without children, which *)
-(* may also scan all keys. Two of them are retries after a deadlock, and so *)
-(* have an age.                                                             *)
+(* An override for Askers, the transactions that ask for locks: three       *)
+(* transactions without children. The same model uses the two overrides     *)
+(* below. WithScans lets a transaction write either key, or scan all keys.  *)
+(* Retried makes two of the transactions retries after a deadlock, by       *)
+(* giving them an age.                                                      *)
 Flat      == {<<1>>, <<2>>, <<3>>}
 WithScans == {<<<<"x">>, TRUE>>, <<<<"y">>, TRUE>>, <<<<>>, FALSE>>}
 Retried(t) == t[1] - 1
 
-(* The bounds of a third model: one outermost transaction with two levels   *)
-(* of subtransactions, which write one key.                                 *)
+(* An override for Askers, the transactions that ask for locks. It has two  *)
+(* children and one grandchild of the same outermost transaction. The same  *)
+(* model uses OneWrite, below, so that they only write, and all to one key. *)
 Deep     == {<<1, 1>>, <<1, 1, 1>>, <<1, 2>>}
 OneWrite == {<<<<"x">>, TRUE>>}
 
@@ -44,7 +51,10 @@ TwoPhasesProp == [][KeepsLocks(committed')]_vars
 (* parent, and to no other ancestor.                                        *)
 InheritanceProp == [][ParentInherits(committed')]_vars
 
-(* No Starvation. The request with the oldest age is never refused.         *)
+(* No Starvation. The request with the oldest age is never refused. A       *)
+(* request for a lock may be refused to break a deadlock. A transaction     *)
+(* that is retried afterwards has an age, so it commits if it is retried    *)
+(* often enough.                                                            *)
 NoStarvationInv ==
     \A t \in Askers, m \in Modes : Idle(t) => KeepsOldest(held, Append(waiting, Asked(t, m)))
 
