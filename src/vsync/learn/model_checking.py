@@ -60,6 +60,7 @@ _NO_SET: Final = re.compile(
     r"|compute cardinality of the value (.*)"
 )
 """How TLC says that a value is used as a set, although it is none. The group that matches has the value."""
+_NO_HARM: Final = "The small model has found no harm."
 _ONLY_SMALL: Final = "only the small one was used."
 _SPELLINGS: Final = {
     "≤": "<=", "≥": ">=", "≠": "#", "∧": "/\\", "∨": "\\/", "¬": "~", "⇒": "=>", "∀": "\\A", "∃": "\\E", "∈": "\\in",
@@ -102,7 +103,7 @@ def model_checked(
         model = written_model(description, models, folder)
         library = (folder, *module_folders())
         search = partial(run_tlc, model.module, model.config, library=library, timeout_seconds=seconds, brief=True)
-        # The comparison has a time limit of its own, since it has to run even if the small model has used all of its.
+        # The comparison gets its own time limit, because it also runs after the small model has run out of time.
         compare = partial(_after_comparison, edit, larger_model(model, models), folder, seconds and SECONDS_MAX)
         edit.write(folder, edit.text)
         try:
@@ -189,7 +190,7 @@ def _after_comparison(
         comparison = compared(edit.rule, edit.text, larger, folder, seconds)
     except EngineTimeout:
         late = f"TLC could not compare your rule with the lesson's in a larger system within {seconds} s."
-        return {"verdict": "undecided", "sentence": f"{late} {sentence}"}
+        return {"verdict": "undecided", "sentence": f"{late} {_NO_HARM} {sentence}"}
     if difference := comparison.difference:
         differs = (
             f"Your rule differs from the lesson's. In a random run of a larger system, {difference.sentence}. "
@@ -199,7 +200,7 @@ def _after_comparison(
     if comparison.tlc.verdict is not TlcVerdict.HOLDS:
         problem = edit.problem(comparison.tlc, lambda: None).replace(str(folder), "")
         fails = "TLC cannot evaluate your rule in a larger system, so it cannot compare the rule with the lesson's."
-        return {"verdict": "undecided", "sentence": f"{fails} {problem} {sentence}"}
+        return {"verdict": "undecided", "sentence": f"{fails} {problem} {_NO_HARM} {sentence}"}
     if not comparison.is_rule_used:
         return {"verdict": verdict, "sentence": f"{sentence} The larger model does not use this rule, so {_ONLY_SMALL}"}
     agrees = "Your rule also agrees with the lesson's in random runs of a larger system."

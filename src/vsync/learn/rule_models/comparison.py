@@ -51,9 +51,12 @@ from vsync.modelcheck.tlc.tlc import RandomRuns, TlcResult, TlcRun, search
 LESSON: Final = "0"
 STUDENT: Final = "1"
 _PRINTING: Final = "2"
-"""The first characters that distinguish the versions of a definition. The third version prints differing values."""
+"""Each version of a definition has one of these characters in place of the first letter of its name.
+
+The printing version gives the student's value, and prints both values if they differ.
+"""
 _SHARE_OF_RUNS: Final = 3
-"""A comparison makes one in this many of the larger model's runs, so that a student waits only a few seconds."""
+"""The larger model's number of runs is divided by this, because a student is waiting for the result."""
 _ROOT: Final = "VsyncComparison"
 _USED: Final = '"vsync: used"'
 """TLC prints this once in each run that evaluates the rule."""
@@ -104,8 +107,8 @@ def compared(rule: str, text: str, model: Model, folder: Path, seconds: float | 
     (folder / module_of(rule).name).write_text(copy.text(), encoding="utf-8")
 
     # The model's own properties hold of the lesson's rule, so checking them would only take time. One invariant takes
-    # their place. It clears the register that remembers whether this run has used the rule, as an ASSUME cannot do that
-    # for random runs.
+    # their place. A register of TLC remembers whether the current run has used the rule, and the invariant clears that
+    # register in the first states of each run. An ASSUME would be simpler, but cannot set a register for random runs.
     clears = f'VsyncClears == TLCGet("level") > 2 \\/ TLCSet({FIRST_REGISTER}, FALSE)'
     root = folder / f"{_ROOT}.tla"
     root.write_text(f"---- MODULE {_ROOT} ----\nEXTENDS {model.module.stem}, TLC\n{clears}\n====\n", encoding="utf-8")
@@ -167,7 +170,8 @@ class _ComparingModule:
         self.variables = [name for each in self.modules.values() for name in each.variables]
         self.is_action = _has_primes(self.name, self.modules)
 
-        # The rule and the definitions that get their values from it, and the actions that use one of those values.
+        # `values` collects the rule, and each definition whose value depends on the rule. `actions` collects the
+        # actions that use one of those definitions. If the rule is itself an action, only the rule is compared.
         values = [self.name]
         self.actions = [self.name] if self.is_action else []
         for name, definition in self.modules[self.module].definitions.items():
@@ -212,6 +216,8 @@ class _ComparingModule:
             differs = f"{lesson} # {student}"
             explains = [f"{printing} = {student}"]
         stops = " /\\ ".join([_prints("differs", f'"{name}"'), *explains, 'VsyncTlc!Assert(FALSE, "they differ")'])
+        # The first use of the rule in each run is printed. Uses in the first states are not counted, because the
+        # register may have no value yet.
         is_counted = f'VsyncTlc!TLCGet("level") <= 3 \\/ VsyncTlc!TLCGet({FIRST_REGISTER})'
         counts = f"VsyncTlc!PrintT({_USED}) /\\ VsyncTlc!TLCSet({FIRST_REGISTER}, TRUE)"
         yield f"{head} == CASE ({is_counted} \\/ ({counts})) /\\ (IF {differs} THEN {stops} ELSE TRUE) -> {lesson}"
