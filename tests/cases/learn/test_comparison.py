@@ -1,6 +1,7 @@
 """A changed rule is green only if it also agrees with the lesson's own, in random runs of the larger model."""
 
 import functools
+import gzip
 import json
 import shutil
 
@@ -8,15 +9,17 @@ import attrs
 import pytest
 
 from support.lessons import ALL
+from support.paths import DATA
 from support.student import served_lessons, student_at
 from vsync.errors import EngineTimeout
 from vsync.files.locate import spec_directory
 from vsync.learn import model_checking
+from vsync.learn.counterexamples import with_playback
 from vsync.learn.lesson import Lesson
 from vsync.learn.pages import steps_of
 from vsync.learn.rule_models.comparison import compared, larger_model
 from vsync.learn.rule_models.lesson_models import named_in
-from vsync.learn.rules import Rule, definition_of
+from vsync.learn.rules import NOT_COMPARED, Rule, definition_of, recorded_in
 from vsync.modelcheck.catalog.models import load_models
 
 LESSONS = {lesson.folder.name: lesson for lesson in ALL}
@@ -161,6 +164,27 @@ def test_a_change_that_an_earlier_release_has_recorded_as_right_is_undecided_and
     assert "run `--record` again" in " ".join(vsync.out.split())
 
 
+def test_the_checks_that_release_0_15_0_has_recorded_still_open(tmp_path):
+    """The file is that of lesson 5. It has the unchanged rule, one change that holds, and four that do not."""
+    packed = DATA / "0.15.0" / "lesson" / "recorded.json.gz"
+    (tmp_path / "recorded.json").write_bytes(gzip.decompress(packed.read_bytes()))
+    unchanged, *changed = recorded_in(tmp_path)
+    assert unchanged["version"] == 3
+    rule = attrs.evolve(
+        RULES["05-total"],
+        model=unchanged["model"],
+        text=unchanged["text"],
+        reach=unchanged["reach"],
+        changes=[("", "", each["text"]) for each in changed],
+    )
+
+    results = [with_playback(each["result"]) for each in rule.recorded_checks(tmp_path)]
+    verdicts = [each["verdict"] for each in results]
+    assert verdicts == ["holds", "violated", "violated", "violated", "undecided", "violated"]
+    assert results[4]["sentence"].endswith(NOT_COMPARED)
+    assert "playback" in results[1]
+
+
 @pytest.mark.long
 @pytest.mark.java
 @pytest.mark.browser
@@ -171,6 +195,7 @@ def test_the_page_shows_where_the_rules_differ():
         student.makes("Check with TLC")
         student.page.wait_for_selector("text=Undecided.", timeout=180_000)
         student.sees("Your rule differs from the lesson's.", ".box.plain")
+        student.sees("The sites are s1, s2 and so on.", "#controls")
         student.page.click("text=The values where the rules differ")
         student.sees("gone = {", "#controls")
         student.looks("rules-differ")

@@ -36,11 +36,11 @@ async function checkedLive(rule, text) {
   return ask({ do: "check", rule: rule.name, model: rule.model, reach: rule.reach, text }).catch(error => ({ sentence: error.message }));
 }
 
-// Explains the kinds of names that occur in these steps.
-function legendOf(steps) {
+// Explains the kinds of names that occur in these texts.
+function legendOf(texts) {
   const kinds = [[/\bp\d/, "The processes are p1, p2 and so on."], [/\bs\d/, "The sites are s1, s2 and so on."],
     [/\bp\d-\d/, "p1-1 is the first message of p1."]];
-  return kinds.filter(([name]) => name.test(String(steps))).map(([, sentence]) => sentence).join(" ");
+  return kinds.filter(([name]) => name.test(String(texts))).map(([, sentence]) => sentence).join(" ");
 }
 
 // `why` is what the lesson says about the result.
@@ -51,7 +51,8 @@ function verdictOfTlc(found, isRecorded, why) {
   const steps = found.steps && folded("The steps, and what each changes", list("ol", found.steps.map(step)));
   const actions = found.steps && list("ol", found.steps.map(([action]) => element("code", {}, action)));
   const values = found.values?.length && folded("The values where the rules differ", list("ul", found.values.map(value => element("code", {}, value))));
-  const names = found.playback && paragraph(legendOf(found.steps));
+  const textsWithNames = found.playback ? found.steps : found.values;
+  const names = textsWithNames && paragraph(legendOf([found.sentence, textsWithNames]));
   return {
     verdict: box(mood, title, found.sentence, isRecorded && " This result was computed in advance.", why && prose(why)),
     run: found.playback ? element("div.pair", {}, viewerOf(found)) : actions,
