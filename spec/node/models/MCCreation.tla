@@ -12,10 +12,13 @@ BoundedCreationNext ==
 
 BoundedCreationSpec == CreationInit /\ NothingUsed /\ [][BoundedCreationNext]_<<vars, permitted, used>>
 
-(* A model may use this in place of MayLose, so that a node with a data     *)
-(* directory may lose it too.                                               *)
+(* An override for MayLose, which says which nodes may lose their disks in  *)
+(* a model. True if node n has stored anything, whether or not it has a     *)
+(* data directory.                                                          *)
 HasSomethingToLose(n) == disk[n] # EmptyDisk
 
-(* The cluster has grown, and all of its first nodes have lost their disks. *)
+(* TLC is meant to violate this invariant, to show that a case is reached:  *)
+(* the cluster's list of nodes has changed, and all of its first voters     *)
+(* have empty disks.                                                        *)
 SometimesFirstNodesEmptyInv == (\E n \in FirstVoters : ~ IsEmpty(n)) \/ \A n \in Node : disk[n].list = FirstList
 =============================================================================

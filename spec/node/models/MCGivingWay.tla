@@ -6,8 +6,10 @@
 (****************************************************************************)
 EXTENDS GivingWay
 
-(* At first, nodes 1 and 2 are in the view, and have broken links to some   *)
-(* of the other three nodes. Those three could all run a working member.    *)
+(* The initial states of a model with five nodes, limited to a few patterns *)
+(* of broken links. Nodes 1 and 2 are in the view, and may have broken      *)
+(* links to some of the other three nodes. Those three could all run a      *)
+(* working member.                                                          *)
 FiveInit ==
     /\ broken \in SUBSET {{1, 3}, {1, 4}, {2, 4}, {2, 5}}
     /\ fit \in {{3, 4, 5}, {1, 3, 4, 5}}

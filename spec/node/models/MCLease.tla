@@ -12,11 +12,14 @@ CONSTANTS
     MaxViews,
     Fragile        \* the sites that may crash, and then vote from their stored votes, any number of times
 
-(* Site 1 never votes, and site 2 is a learner until the second view.       *)
+(* A value for the constant NonVoters, whose pairs name a site and the      *)
+(* number of a view in which that site has no vote. Site 1 never votes, and *)
+(* site 2 is a learner until the second view.                               *)
 ClientAndLearner == {<<1, k>> : k \in 1..MaxViews} \cup {<<2, 1>>}
 
-(* The number of voters that must grant a lease, if all sites are listed    *)
-(* voters and the cluster has a logged service.                             *)
+(* An override for VotersMin, the least number of voters that must grant a  *)
+(* lease to site `a`. It is half of all sites, rounded up. That is the rule *)
+(* for a cluster with a logged service in which all sites are voters.       *)
 HalfOfAll(a) == (Cardinality(Site) + 1) \div 2
 
 Init == \E founders \in Firsts : LeaseInit(founders)

@@ -3,6 +3,9 @@
 (* Models that steer Lifecycle into cases that need many steps. A plan      *)
 (* lists the choices of the environment, such as crashes and proposals, in  *)
 (* their order. Between them, all other steps may be taken in any order.    *)
+(*                                                                          *)
+(* n1 to n5 are nodes. A list is the cluster's list of nodes. An era begins *)
+(* when an operator forces a quorum, which evicts the other voters.         *)
 (****************************************************************************)
 EXTENDS MCLifecycle, Sequences
 
@@ -34,8 +37,10 @@ OneAndLast == {{n1, n4}}
 
 SometimesFinishedInv == Done < Len(Plan)
 
-(* A case that the model must reach: only the plan's last entry is left,    *)
-(* and its nodes know the newest list, so they may try to restart the       *)
+(* TLC is meant to violate this invariant, to show that a case is reached.  *)
+(* In that case, only the last entry of the plan (the script of the model)  *)
+(* is left. The nodes that the entry names know the same list of nodes as   *)
+(* node n1, and no proposal is open, so they may try to restart the         *)
 (* cluster.                                                                 *)
 SometimesHeardInv == Done = Len(Plan) - 1 => \E n \in Plan[Len(Plan)].nodes : disk[n].list # disk[n1].list \/ ballots # {}
 
@@ -63,23 +68,29 @@ Rejoins    == <<Does(n1, "forces"), Stops(n3), Invites(n3, Node \ {n1, n2}), Sto
 
 Three == {{n1, n2, n3}}
 
-(* Some system acts, and n3 has a list of a later era with three voters.    *)
+(* True if some site can get a lease, and node n3 has stored a list of      *)
+(* three voters from an era that a forced quorum has begun.                 *)
 IsBackInEra == Acting # {} /\ disk[n3].list.era > 0 /\ Cardinality(disk[n3].list.voters) = 3
 
-(* A case that the model must reach: n3 is back in the new era, after it    *)
-(* has restarted the earlier era with the evicted nodes.                    *)
+(* TLC is meant to violate this invariant, to show that a case is reached.  *)
+(* An operator has forced a quorum, and so begun a new era. Node n3 has     *)
+(* restarted the old era with the evicted nodes, and has then learned the   *)
+(* new era's list of nodes.                                                 *)
 SometimesRejoinsInv == IsBackInEra => disk[n3].system.generation = 1
 
-(* A case that the model must reach: n3 is back in the new era, has only    *)
-(* accepted the forced view without installing it, and still counts in a    *)
-(* restart.                                                                 *)
+(* TLC is meant to violate this invariant, to show that a case is reached.  *)
+(* An operator has forced a quorum, and so begun a new era. Node n3 has     *)
+(* learned the new era's list of nodes, but has installed no view of that   *)
+(* era. Its stored votes still count in a restart of the cluster.           *)
 SometimesKeepsVotesInv == IsBackInEra /\ disk[n3].view.list.era = 0 => ~ disk[n3].counts
 
-(* The lists with which an operator hands the cluster over to a single      *)
-(* node.                                                                    *)
+(* A value for the constant Later, which gives the lists of nodes that may  *)
+(* be proposed after `list`. Each of these hands the cluster over to a      *)
+(* single voter or learner of `list`, and removes all other nodes.          *)
 Successors(list) == {Changed(list, {n}, {}, {}) : n \in Members(list)}
 
-(* The lists in which a single node is the only voter, and the other        *)
-(* members stay as learners.                                                *)
+(* A value for the constant Later, which gives the lists of nodes that may  *)
+(* be proposed after `list`. In each of these, a single node is the only    *)
+(* voter, and the other voters and learners of `list` are learners.         *)
 Demotions(list) == {Changed(list, {n}, Members(list) \ {n}, {}) : n \in Members(list)}
 =============================================================================

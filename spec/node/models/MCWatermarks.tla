@@ -8,8 +8,10 @@ EXTENDS Watermarks, TLC
 
 CONSTANTS Founders, MaxViews, MaxValue, Hosts, Restarts
 
-(* With a logged service, a raise needs half of the nodes, and any majority *)
-(* may restart the cluster.                                                 *)
+(* An override for VotersMin, the least number of voters that the view of   *)
+(* node n needs to raise the watermark. It is half of all nodes, rounded    *)
+(* up, as in a cluster with a logged service. In return, any majority may   *)
+(* restart such a cluster (see AnyMajority).                                *)
 HalfOfAll(n)   == (Cardinality(Node) + 1) \div 2
 AnyMajority(Q) == 2 * Cardinality(Q \cap Durable) > Cardinality(Node)
 
