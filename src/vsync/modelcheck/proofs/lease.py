@@ -262,7 +262,8 @@ PROOF = Proof(
     module="Lease",
     proves=(
         "that no site holds a lease once a view without it is committed (Lease!ExclusionInv); for any number of sites "
-        "and views, any voters, any length of the lease and any bound on drift, with joins, crashes and witnesses"
+        "and views, any voters, any length of the lease and any whole number as Drift, with joins, crashes and "
+        "witnesses"
     ),
     abstracts=(
         "requests (a site may grant at any time); the numbers on the clocks (lemmas of arithmetic say which moments a "
