@@ -16,12 +16,13 @@ EXTENDS LifecycleDefinitions
 (* Joining                                                                  *)
 (****************************************************************************)
 
-(* The site of node n may admit a node that has stored d. The danger is a   *)
-(* site that knows of a logged service, and neither holds a lease nor can   *)
-(* get one: the others may have restarted the cluster without it. A node    *)
-(* that took part in that restart, or has lost its record of it, would      *)
-(* revive the old system. So such a site admits only a node that still has  *)
-(* its records, and has promised no later generation.                       *)
+(* True if the site of node n may admit a joining node whose disk holds d.  *)
+(* Normally it may. The exception is a site that knows of a logged service, *)
+(* and neither holds a lease nor can get one: the others may have restarted *)
+(* the cluster without it. Admitting a node that took part in such a        *)
+(* restart, or has lost its record of it, would revive the old run of the   *)
+(* cluster. So such a site admits only a node that still has its records,   *)
+(* and has made no promise to a later run.                                  *)
 MayAdmit(n, d) == ~ IsBound(n) \/ IsActive(n) \/ (d.counts /\ Promised(d) <= SystemOf(n).generation)
 
 (* n lets the node m join. m is looking for a system to join, and n has     *)
@@ -36,9 +37,11 @@ Grant(n, m, d) ==
         /\ offers' = [offers EXCEPT ![m] = @ \cup {Offer(view.system, view.id + 1, disk[n].list, {}, FALSE)}]
         /\ UNCHANGED <<attempt, disk, pledges, agreement, leases, raised>>
 
-(* The disk d after its node has begun to join a system as this site. If    *)
-(* that is another system, the node drops its stored votes. Unless the new  *)
-(* system is the later one, the node then no longer counts in a restart.    *)
+(* The new contents of the disk d, after its node has begun to join         *)
+(* `system` (a run of the cluster) as the site `site`. If the disk was last *)
+(* used in a different run, the node drops its stored votes. If, moreover,  *)
+(* `system` is not later than that run, the node no longer counts towards   *)
+(* the majority for a restart.                                              *)
 Joined(d, system, site) ==
     IF system = d.system THEN [d EXCEPT !.sites = @ \cup {site}, !.sealed = @ /\ d.sites # {}]
     ELSE [d EXCEPT !.system = system, !.sites = {site}, !.view = NoView, !.accepted = {}, !.position = 0,
@@ -61,10 +64,10 @@ After(view) ==
     {later \in {each.view : each \in decided} :
         later.system = view.system /\ later.list.era = view.list.era /\ later.id > view.id}
 
-(* Node n may vote in this view, for its running site or as the witness of  *)
-(* a site that has ended. It must not vote in an earlier era than that of   *)
-(* its list, since the vote would replace what it has stored about its own  *)
-(* era.                                                                     *)
+(* True if node n may vote on the successor of `view`. It votes for its     *)
+(* running site or, from its stored votes, for a site that has ended. It    *)
+(* must not vote in a view of an earlier era than the latest that it knows, *)
+(* since the vote would overwrite what it has stored about the latest era.  *)
 Votes(n, view) ==
     /\ disk[n].system = view.system /\ disk[n].sites \cap view.sites # {}
     /\ ~ disk[n].sealed /\ view.list.era >= disk[n].list.era
@@ -86,8 +89,11 @@ Candidates(view) ==
     view.sites \cup {SiteOf(m) : m \in {k \in Node : SystemOf(k) = view.system /\ SiteOf(k)[2] = view.id + 1}}
 
 (* n proposes view `next.id`, with the sites `sites`, and version           *)
-(* `list.version` of the list of nodes. A proposal that a majority has      *)
-(* accepted is never replaced.                                              *)
+(* `list.version` of the list of nodes. `next` is the proposed view, which  *)
+(* follows the current view of n, and `list` is the cluster's list of nodes *)
+(* that is to be in force in it. n votes for its own proposal. The proposal *)
+(* replaces any earlier proposal for the same view, so n may make it only   *)
+(* if no majority has accepted an earlier one.                              *)
 Propose(n, sites, list) ==
     \E view \in {disk[n].view} : \E next \in {View(view.system, view.id + 1, sites, list)} :
     \E earlier \in {{ballot \in ballots : ballot.view = view}} :
@@ -166,7 +172,9 @@ Install(n, view, marks) ==
 (* The end of a site                                                        *)
 (****************************************************************************)
 
-(* n makes a new attempt, with this disk.                                   *)
+(* n makes a new attempt, with this disk. That is, node n ends any site     *)
+(* that it has, loses its lease, and looks for a cluster again, with d as   *)
+(* the contents of its disk.                                                *)
 StartOver(n, d) ==
     /\ attempt' = [attempt EXCEPT ![n] = Seeking]
     /\ disk' = [disk EXCEPT ![n] = d]

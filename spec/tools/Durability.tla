@@ -60,17 +60,20 @@ Reset(n, next, mark) ==
 (* Entering the group                                                       *)
 (****************************************************************************)
 
-(* Member n opens its log, which has this mark. The mark says how far the   *)
-(* log goes. Whatever an earlier member at that node had in memory is gone. *)
+(* Member n opens its log, which has this mark. The record `mark` says how  *)
+(* far the log goes, in restarts of the group, views and updates. Whatever  *)
+(* an earlier member at node n had in memory is gone.                       *)
 Open(n, mark) == Reset(n, "waiting", mark)
 
 (* Member n gives up an attempt to enter the group. It has written nothing. *)
 Retry(n) == phase[n] \in {"waiting", "restarting", "joining", "checked"} /\ Reset(n, "waiting", log[n])
 
-(* Member n loads its log, to restart the group from it. `survey` is what   *)
-(* the member has learned from the other members that wait for a restart.   *)
-(* The member first raises the watermark of the views to surveyed[n]. If an *)
-(* operator has forced the recovery, it also uses up that permission.       *)
+(* Member n loads its log, to restart the group from it. `survey` is what n *)
+(* has learned from the other members that wait for a restart, and          *)
+(* `starter` identifies n as the member that restarts the group. n first    *)
+(* raises the watermark of the views to the value that this step notes in   *)
+(* surveyed[n]. If an operator has forced the recovery, n also uses up the  *)
+(* operator's permission.                                                   *)
 Restart(n, survey, starter) ==
     /\ phase[n] = "waiting" /\ survey.marks[n] = log[n]
     /\ Restarts(n, survey)
@@ -79,9 +82,11 @@ Restart(n, survey, starter) ==
     /\ UNCHANGED <<fate, log, writing, covering, replied>>
 
 (* Member n has created the group, and takes the number of its start by     *)
-(* raising the watermark of the starts. Each start or restart of the group  *)
-(* has a number. Several members may have chosen the same number, but only  *)
-(* one of them has the group at a time.                                     *)
+(* raising the watermark of the starts. A start is one run of the group,    *)
+(* from its creation until all members have failed, and each run has a      *)
+(* number. `known` holds the service's current watermarks. Several members  *)
+(* may have chosen the same number, but only one of them has the group at a *)
+(* time.                                                                    *)
 Claim(n, known) ==
     /\ phase[n] = "restarting" /\ MayClaim(replica[n].starts, surveyed[n], known)
     /\ Set(phase, n, "checked") /\ Set(fate, n, "contained")
@@ -94,7 +99,11 @@ Join(n, mark) ==
     /\ Set(phase, n, "joining") /\ Set(replica, n, mark)
     /\ UNCHANGED <<surveyed, fate, log, writing, covering, replied>>
 
-(* Member n compares its log with the group that it has joined.             *)
+(* Member n compares its log with the group that it has joined. This        *)
+(* decides whether n may overwrite its log, or is refused because the log   *)
+(* may have updates that the group must not lose. `known` holds the         *)
+(* service's watermarks, and `hadLogs` is false if the group has been       *)
+(* running without logs.                                                    *)
 Compare(n, known, hadLogs) ==
     /\ phase[n] = "joining"
     /\ \E result \in {IF ~ hadLogs /\ log[n].starts > 0 THEN "unlogged" ELSE Fate(log[n], replica[n], known)} :
@@ -113,9 +122,11 @@ Admit(n) ==
 (* Events of the group                                                      *)
 (****************************************************************************)
 
-(* The replica of member n moves to a later view or start. A raise of the   *)
-(* watermark that is in flight is for the earlier view, so the member       *)
-(* abandons it.                                                             *)
+(* The replica of member n moves to a later view or start. A start is one   *)
+(* run of the group, and the record `mark` is the replica's new position.   *)
+(* This is the common part of the actions that install a view, begin an era *)
+(* or begin logging. If n is still raising the watermark to its previous    *)
+(* view, n abandons that raise.                                             *)
 Advance(n, mark) ==
     /\ Set(replica, n, mark) /\ Set(raising, n, NoPosition)
     /\ UNCHANGED <<entering, log, writing, covered, knownHolders, replied>>
@@ -142,9 +153,10 @@ BeginLogging(n, starts, starter, view, nodes) ==
     Advance(n, [Restarted(NoMark, starts, starter, FALSE)
                     EXCEPT !.view = view, !.updates = 1, !.nodes = nodes, !.holders = Elements(nodes)])
 
-(* Member n learns a new list of nodes. Its view may no longer contain half *)
-(* of the nodes that have a log. So it stops replying until it has raised   *)
-(* the watermark again.                                                     *)
+(* Member n learns a new list of nodes. The cluster's nodes have changed,   *)
+(* so the current view may no longer contain half of the nodes that have a  *)
+(* log. n therefore stops replying to updates until it has raised the       *)
+(* watermark again.                                                         *)
 Relist(n) ==
     /\ Set(raising, n, NoPosition) /\ Set(covered, n, NoPosition)
     /\ UNCHANGED <<entering, log, replica, writing, knownHolders, replied>>
@@ -168,16 +180,19 @@ EndWrite(n) ==
     /\ UNCHANGED <<entering, replica, covering, replied>>
 
 (* Member n begins to raise the watermark to its view, which these nodes    *)
-(* have logged. In the code, the member first raises the other watermark,   *)
-(* which counts the starts of the group.                                    *)
+(* have logged. `logged` is the set of nodes that have logged the view, and *)
+(* `list` is the cluster's list of nodes. The watermark records the latest  *)
+(* view in which an update may have been acknowledged. In the code, n first *)
+(* raises a second watermark, which counts the runs of the group.           *)
 Raise(n, list, logged) ==
     /\ phase[n] = "serving" /\ MayRaise(replica[n], list, logged)
     /\ Set(raising, n, PositionOf(replica[n]))
     /\ UNCHANGED <<entering, log, replica, writing, covered, knownHolders, replied>>
 
-(* The raise of member n is complete, so its view is covered. The member    *)
-(* may now reply to the updates of that view. `list` is the list of nodes   *)
-(* with which the raise began.                                              *)
+(* The raise of member n is complete, so its view is covered. That is, the  *)
+(* watermark has reached the view of n, so n may now reply to the updates   *)
+(* of this view. `list` is the cluster's list of nodes when n began to      *)
+(* raise the watermark.                                                     *)
 Cover(n, list) ==
     /\ raising[n] # NoPosition
     /\ Set(covered, n, raising[n]) /\ Set(raising, n, NoPosition)
@@ -185,9 +200,10 @@ Cover(n, list) ==
     /\ UNCHANGED <<entering, log, replica, writing, replied>>
 
 (* Member n sends the replies that it held when its replica was at this     *)
-(* point. A member holds back each reply until the update is in its log,    *)
-(* and the watermark has reached the update's view. A call returns once all *)
-(* members have replied.                                                    *)
+(* point. The point is given by the number of the group's run (`starts`),   *)
+(* the view and the number of updates. A member holds back each reply until *)
+(* the update is in its log, and the watermark has reached the update's     *)
+(* view. A call returns once all members have replied.                      *)
 Acknowledge(n, starts, view, updates) ==
     /\ phase[n] = "serving"
     /\ MayAcknowledge([starts |-> starts, view |-> view, updates |-> updates], log[n], covered[n])
@@ -201,7 +217,9 @@ Acknowledge(n, starts, view, updates) ==
 (* for each service, whether or not it has a member of that service.        *)
 (****************************************************************************)
 
-(* Node n agrees to the removal of node m. A running node decides its own   *)
+(* Node n agrees to the removal of node m. n agrees only if the removal     *)
+(* endangers no data, according to `copies`, which says which nodes have    *)
+(* the service's state and its latest log. A running node decides its own   *)
 (* removal: see NodeRemoval.                                                *)
 Remove(n, m, copies) == MayRemove(m, copies) /\ UNCHANGED members
 

@@ -46,11 +46,12 @@ IsMajority(Q, H) == 2 * Cardinality(Q \cap H) > Cardinality(H)
 NoPosition   == <<0, 0>>
 Before(v, w) == v[1] < w[1] \/ (v[1] = w[1] /\ v[2] < w[2])
 
-(* A log records which nodes are known to have a copy of the log, in case   *)
-(* the watermarks are lost. These are the nodes that its members have seen  *)
-(* in views that the watermark has reached. The record is valid for one era *)
-(* and one version of the list of nodes: as long as that list lasts, every  *)
-(* later view counts these nodes as holders. This is the empty record.      *)
+(* The empty value of the record in which a log names the nodes that are    *)
+(* known to have a copy of the log. A restart uses this record if the       *)
+(* watermarks are lost. It names the nodes that the members have seen in    *)
+(* views that the watermark has reached. The record is valid for one era    *)
+(* and one version of the cluster's list of nodes. While that version       *)
+(* lasts, every later view counts the named nodes as having a log.          *)
 NoKnownHolders == [era |-> 0, version |-> 0, nodes |-> {}]
 
 (* A mark is a record that says how far a log or a replica goes. This is    *)
@@ -86,8 +87,11 @@ Source(mark, sufficed) ==
 
 RestartsMax == 32
 
-(* The mark (the position and history) of a group that is restarted from a  *)
-(* log with the given mark. `starts` is the number of the new start.        *)
+(* The mark (the record of position and history) of a group that has just   *)
+(* restarted from a log whose mark is `mark`. `starts` is the number of the *)
+(* group's new run, and `starter` is the member that restarts it.           *)
+(* `sufficed` says whether the log was known to have every acknowledged     *)
+(* update.                                                                  *)
 Restarted(mark, starts, starter, sufficed) ==
     LET all == Append(mark.restarts, Source(mark, sufficed))
     IN  [mark EXCEPT !.starts = starts, !.starter = starter,
@@ -102,20 +106,24 @@ NothingKnown ==
      doubted |-> NoPosition,   \* the view at which the watermarks were last found to be possibly stale
      era     |-> 0]            \* the era that the last restore from a backup has begun
 
-(* The watermarks can be relied on. They exist, and have been raised since  *)
-(* they were last found to be possibly stale.                               *)
+(* True if a restart can rely on the service's watermarks, `known`. They    *)
+(* must exist. If they were ever found to be possibly stale, they must have *)
+(* been raised since.                                                       *)
 IsTrusted(known) ==
     known.starts > 0 /\ (known.doubted = NoPosition \/ Before(known.doubted, known.view))
 
-(* A log with this mark goes at least as far as the watermark's view.       *)
+(* True if a log at the position `mark` has got at least to the view that   *)
+(* the watermarks `known` record. That is the latest view in which an       *)
+(* update may have been acknowledged.                                       *)
 Reaches(mark, known) == ~ Before(PositionOf(mark), known.view)
 
 (****************************************************************************)
 (* Who holds a log                                                          *)
 (****************************************************************************)
 
-(* The list of nodes, with the settings that concern a service. This value  *)
-(* is a list in which all nodes vote.                                       *)
+(* A record that describes a cluster in which all of `nodes` vote, and a    *)
+(* service with default settings. The rules of this module take such a      *)
+(* record as their parameter `list`.                                        *)
 Voting(nodes) ==
     [listed    |-> nodes,
      named     |-> {},         \* the only nodes that may have a member; {} means any
@@ -131,29 +139,35 @@ Possible(list) == IF list.named = {} THEN list.listed ELSE list.listed \cap list
 (* a copy of its log.                                                       *)
 Countable(list) == Possible(list) \ (list.learners \cup (list.nonVoters \ list.named))
 
-(* The nodes for which the very first start of a service waits. It does not *)
-(* wait for an absent node without a vote: if such a node has a log, the    *)
-(* watermark shows that the service is not new.                             *)
+(* The nodes for which a service waits before it starts for the very first  *)
+(* time. `list` is the cluster's list of nodes, and `present` are the nodes *)
+(* whose members are already waiting. The service does not wait for an      *)
+(* absent node without a vote: if such a node has a log, the watermark      *)
+(* shows that the service is not new.                                       *)
 Expected(list, present) ==
     Possible(list) \ ((list.learners \cup list.nonVoters) \ (present \cup list.named))
 
-(* The nodes that count in a quorum, among those that have a copy of the    *)
-(* log according to this mark. Nodes without a vote count only if there are *)
-(* no others.                                                               *)
+(* The nodes among which a service counts its quorums. These are the voters *)
+(* in the cluster's list of nodes, `list`, that have a copy of the log      *)
+(* according to the record `mark`. If no voter has a copy, the nodes        *)
+(* without a vote that have one count instead.                              *)
 Counted(mark, list) ==
     LET holders == Possible(list) \cap mark.holders
         voting  == holders \cap Countable(list)
     IN  IF voting = {} THEN holders ELSE voting
 
-(* The nodes that count as having a copy of the log (the holders), once a   *)
-(* view with these nodes is installed. A node stays a holder after its      *)
-(* member has failed, because it still has its log.                         *)
+(* The nodes that count as having a copy of the log after a view with the   *)
+(* nodes `nodes` is installed. These are the view's nodes and the nodes     *)
+(* that had a copy before, according to `mark`, as far as they are still in *)
+(* the cluster's list of nodes. A node still counts after its member has    *)
+(* failed, because it still has its log.                                    *)
 HoldersInView(mark, nodes, list) == (mark.holders \cup Elements(nodes)) \cap list.listed
 
-(* The record of the nodes that are known to have a log, after the          *)
-(* watermark has reached the view of this mark. The nodes of that view are  *)
-(* added to the earlier record. A record from another era or another        *)
-(* version of the list says nothing about the present, and is dropped.      *)
+(* The new record of the nodes that are known to have a log, after the      *)
+(* watermark has reached the view in `mark`. The view's nodes are added to  *)
+(* the previous record, `earlier`. But `earlier` is dropped if it is from   *)
+(* another era or another version of the cluster's list of nodes, because   *)
+(* it then says nothing about the present.                                  *)
 KnownAfterCover(earlier, mark, list) ==
     LET kept == IF earlier.era = mark.era /\ earlier.version = list.version THEN earlier.nodes ELSE {}
     IN  [era |-> mark.era, version |-> list.version, nodes |-> kept \cup NodesIn(mark)]
@@ -179,11 +193,12 @@ IsCovered(mark, covered) == ~ Before(covered, PositionOf(mark))
 
 MayAcknowledge(mark, log, covered) == IsLogged(mark, log) /\ IsCovered(mark, covered)
 
-(* The log records that the watermark has reached the view of this mark. In *)
-(* the code, a member also waits for this before it replies. Store does not *)
-(* need that, so Acknowledge does not demand it. The record lets a log      *)
-(* prove a loss (see ProvesLoss) if an operator has put back an old copy of *)
-(* another disk, which is outside the assumptions.                          *)
+(* True if `log` records that the watermark has reached the view in `mark`. *)
+(* In the code, a member waits for this before it replies to an update. The *)
+(* guarantees of the module Store do not need the wait, so the action       *)
+(* Acknowledge omits it. The record helps outside our assumptions: if an    *)
+(* operator puts back an old copy of another disk, this log can prove that  *)
+(* updates were lost (see ProvesLoss).                                      *)
 ShowsCover(mark, log) == IsCovered(mark, log.covered)
 
 (****************************************************************************)
@@ -201,9 +216,10 @@ ShowsCover(mark, log) == IsCovered(mark, log.covered)
 (* - clock: the time, in seconds.                                           *)
 (****************************************************************************)
 
-(* The log with this mark is from before a restore from a backup. Such a    *)
-(* log belongs to another history, however long it is, and so counts as     *)
-(* empty.                                                                   *)
+(* True if the log described by `mark` was written before the service was   *)
+(* last restored from a backup, according to the watermarks `known`. Such a *)
+(* log belongs to an abandoned history, however long it is, and so counts   *)
+(* as empty.                                                                *)
 IsForeign(mark, known) == mark.starts < known.era /\ ~ IsRestored(mark)
 
 Usable(survey) ==
@@ -242,9 +258,11 @@ LastToFail(marks, list) ==
 Undamaged(marks) == {m \in DOMAIN marks : ~ marks[m].damaged}
 Intact(marks)    == {m \in DOMAIN marks : marks[m].starts > 0 /\ ~ marks[m].short}
 
-(* The absent nodes for which a restart should wait, although a log that is *)
-(* present reaches the watermark. Their logs could show that this log is an *)
-(* outdated copy.                                                           *)
+(* The absent nodes for which a restart of the group should still wait,     *)
+(* even if some waiting member has a log that reaches the watermark. The    *)
+(* absent nodes' logs could reveal that this member's log is an outdated    *)
+(* copy. `survey` is what a member has learned from the others that wait    *)
+(* for the restart.                                                         *)
 Awaited(survey) ==
     LET marks   == Usable(survey)
         missing == Missing(marks, survey.list)
@@ -267,29 +285,32 @@ IsNew(marks, known) ==
     /\ ~ Shorter([starts |-> 1, view |-> 1, updates |-> 0], Best(marks))
     /\ known.starts = 0 /\ IsMajority(Undamaged(marks), DOMAIN marks)
 
-(* The nodes that are certain to count as having a log (as holders) in any  *)
-(* later view in which updates were acknowledged. It would be wrong to use  *)
-(* the holders that the farthest log names. Suppose that node 3 joins nodes *)
-(* 1 and 2, and that only 2 and 3 log that view. Node 1 can then restart    *)
-(* alone, because it is half of the holders that it knows. So 2 and 3 must  *)
-(* not take themselves for a majority.                                      *)
-(*                                                                          *)
-(* A record from before a change of the list does not help either. Nodes    *)
-(* may since have been added, have confirmed updates, and have been removed *)
-(* again. A cluster that does not store its list counts the versions from 0 *)
-(* at each start.                                                           *)
+(* The nodes that every later view must have counted as having a log, if it *)
+(* acknowledged updates. `marks` describes the logs of the members that     *)
+(* wait for a restart, and `list` is the cluster's list of nodes. We take   *)
+(* only nodes that these logs record as seen in a view that the watermark   *)
+(* reached. It would be wrong to take all nodes that the longest log names. *)
+(* Suppose that node 3 joins nodes 1 and 2, and that only 2 and 3 log the   *)
+(* new view. Node 1 can restart alone, because it is half of the two nodes  *)
+(* that it knows. So 2 and 3 must not take themselves for a majority. We    *)
+(* also ignore records from before a change of the list: nodes may since    *)
+(* have been added, have confirmed updates, and have been removed again. A  *)
+(* cluster that does not store its list counts the versions from 0 whenever *)
+(* it starts.                                                               *)
 SureHolders(marks, list) ==
     LET records == {marks[m].knownHolders : m \in DOMAIN marks}
         current == {record \in records : record.era = Best(marks).era /\ record.version >= list.version}
     IN  Countable(list) \cap UNION {record.nodes : record \in current}
 
-(* The intact logs that are present prove that no later view has            *)
-(* acknowledged updates. Such a view would have needed half of the nodes    *)
-(* with a log (the holders), and so one of the nodes that are present. We   *)
-(* must assume that any expected node without an intact log here has become *)
-(* a holder since. Logs that record no known holders yet are proof only if  *)
-(* the list has never changed, and all their holders are present with       *)
-(* intact logs.                                                             *)
+(* True if the logs of the members that wait for a restart, `marks`, prove  *)
+(* that no view later than theirs has acknowledged updates. Such a view     *)
+(* would have needed half of the nodes that have a log. So it is ruled out  *)
+(* if the waiting nodes with intact logs are a majority of all nodes that   *)
+(* may have one. We must assume that any expected node without an intact    *)
+(* log here has acquired a log since. If the logs do not yet record which   *)
+(* nodes surely have a log, we use `holders`, the nodes that the longest    *)
+(* log names. That requires that all of them wait with intact logs, and     *)
+(* that the cluster's list of nodes has never changed.                      *)
 IsWitnessed(marks, holders, list) ==
     LET recorded == SureHolders(marks, list)
         sure     == IF recorded = {} /\ list.version = 0 /\ holders \subseteq Intact(marks) THEN holders ELSE recorded
@@ -307,7 +328,10 @@ SufficesByTheLogs(marks, known, list) ==
     IN  /\ Missing(marks, list) = {} /\ Reaches(Best(marks), known)
         /\ IF IsNew(marks, known) THEN counted \subseteq DOMAIN marks ELSE IsWitnessed(marks, counted, list)
 
-(* Node n is the one to restart the group.                                  *)
+(* True if node n is the one that should restart the group now, from its    *)
+(* own log. `survey` is what n has learned from the members that wait for   *)
+(* the restart. The log of n must go farthest. It must also be known to     *)
+(* have every acknowledged update, unless an operator forces the recovery.  *)
 Restarts(n, survey) ==
     \E marks \in {Usable(survey)} :
         IF survey.forced THEN n = FarthestOf(IF Best(marks).starts > 0 THEN marks ELSE survey.marks)
@@ -320,10 +344,11 @@ Restarts(n, survey) ==
 (* Starts and eras                                                          *)
 (****************************************************************************)
 
-(* The number of a new era, which is the time at which the era begins. It   *)
-(* therefore exceeds even the numbers of starts that nobody present knows   *)
-(* of. `last` is the greatest number known to be used. If the clock is far  *)
-(* behind that number, the clock is ignored.                                *)
+(* The number for a new era, which is normally the current time, `clock`.   *)
+(* Eras and runs of the group are numbered in one sequence, and `last` is   *)
+(* the greatest number known to be used. Using the time makes the result    *)
+(* exceed even numbers that only absent nodes know. If the clock is far     *)
+(* behind `last`, the clock is ignored.                                     *)
 NextEra(last, clock) == IF last - 60 <= clock THEN Larger(last + 1, clock) ELSE last + 4096
 
 LastStart(known) == Larger(known.starts, known.view[1])
@@ -332,14 +357,15 @@ LastStart(known) == Larger(known.starts, known.view[1])
 (* forced the recovery or has restored the log from a backup.               *)
 StartsOver(log, survey) == survey.forced \/ IsRestored(log)
 
-(* The next start number after this log may already have been used. Without *)
-(* a trusted watermark, an absent log could have that number.               *)
+(* True if a restart from `log` cannot simply number the group's new run by *)
+(* adding one. That is so if the watermarks, `known`, cannot be trusted,    *)
+(* because an absent node's log may already have the next number.           *)
 MayRepeat(log, known) == log.starts > 0 /\ ~ IsTrusted(known)
 
-(* The watermark that counts the group's starts, once a member has decided  *)
-(* to restart the group. The member uses up an operator's permission for a  *)
-(* forced recovery by raising this watermark by one. So the new start       *)
-(* cannot have that number either.                                          *)
+(* The value of the watermark that counts the group's runs, once a member   *)
+(* has decided to restart the group on the basis of `survey`. In a forced   *)
+(* recovery, the member raises this watermark by one, to use up the         *)
+(* operator's permission. The new run must not get that number either.      *)
 StartsAtRestart(survey) == IF survey.forced THEN survey.known.starts + 1 ELSE survey.known.starts
 
 NextStarts(log, survey) ==
@@ -362,23 +388,29 @@ Reloaded(log, survey, starter) ==
     IN  [Restarted(log, starts, starter, IsTrusted(survey.known) /\ ~ survey.forced)
             EXCEPT !.holders = HoldersAtStart(log, survey), !.era = IF BeginsEra(log, survey) THEN starts ELSE @]
 
-(* The watermark of the views after a restart from this log. If the         *)
-(* watermarks were lost, they will be trusted again after the restart. So   *)
-(* this watermark is first raised to the last view of the log.              *)
+(* The value that the watermark of the views must have when the group       *)
+(* restarts from `log`. Normally it keeps its value from `known`, the       *)
+(* current watermarks. If the watermarks were lost, it is first raised to   *)
+(* the last view of the log, because they will be trusted again after the   *)
+(* restart.                                                                 *)
 ViewAtStart(log, known) == IF known.starts = 0 /\ Reaches(log, known) THEN PositionOf(log) ELSE known.view
 
-(* A restarting member may take the start number `starts`. That requires    *)
-(* that no other member has restarted the group since this member decided   *)
-(* to, when the watermark was at `view`.                                    *)
+(* True if a member that restarts the group may give the new run the number *)
+(* `starts`. No other member may have restarted the group in the meantime.  *)
+(* So the current watermarks, `known`, must show only lower numbers of      *)
+(* runs, and no view beyond `view`, which the member noted when it decided  *)
+(* to restart.                                                              *)
 MayClaim(starts, view, known) == ~ Before(view, known.view) /\ known.starts < starts
 
 (* The start number for a service that has been running without logs, and   *)
 (* now begins to log.                                                       *)
 FirstStarts(known) == Larger(LastStart(known), known.era) + 1
 
-(* The mark of the log that a restore from a backup writes. That log names  *)
-(* no nodes. If the backup does not reach the watermark, the log gets a new *)
-(* start number, so that it does.                                           *)
+(* The mark (the record of position and history) of the log that a restore  *)
+(* from a backup writes. `mark` describes the backup, `known` holds the     *)
+(* watermarks, and `starter` identifies who restores it. The new log names  *)
+(* no nodes. If the backup is behind the watermark, the log gets the number *)
+(* of a new run of the group, so that it reaches the watermark.             *)
 Restored(mark, known, starter) ==
     LET moved == Restarted(mark, Larger(mark.starts, LastStart(known)) + 1, starter, FALSE)
     IN  [(IF Reaches(mark, known) THEN mark ELSE moved) EXCEPT !.nodes = <<>>, !.holders = {}, !.covered = NoPosition]
@@ -403,24 +435,28 @@ IsAhead(log, group) ==
            ELSE IF log.starts < oldest.starts THEN log.updates > oldest.updates
            ELSE \A source \in Elements(group.restarts) : MayBeSameStart(log, source) => Shorter(source, log)
 
-(* The logs from which the group was restarted in place of this log, and    *)
-(* which the watermark then showed to have every acknowledged update.       *)
+(* The logs from which the running group was restarted instead of from a    *)
+(* joiner's log, `log`. `group` is the group's record of its position and   *)
+(* its restarts. A log is included only if the watermark showed, at the     *)
+(* restart, that it had every acknowledged update.                          *)
 Replacing(log, group) ==
     LET next(i) == IF i = Len(group.restarts) THEN group ELSE group.restarts[i + 1]
         skips(i) == group.restarts[i].starts < log.starts /\ log.starts < next(i).starts
     IN  {group.restarts[i] : i \in {j \in DOMAIN group.restarts :
             group.restarts[j].sufficed /\ (MayBeSameStart(log, group.restarts[j]) \/ skips(j))}}
 
-(* The log proves that acknowledged updates may have been lost when the     *)
-(* group restarted from the log `source`. It records that the watermark had *)
-(* reached a view beyond the end of `source`. So both that disk and the     *)
-(* watermark must have been older copies.                                   *)
+(* True if a joiner's log, `log`, proves that the group may have lost       *)
+(* acknowledged updates by restarting from the log `source`. The proof is a *)
+(* record in `log` that the watermark had reached a view beyond the end of  *)
+(* `source`. So the restart must have used outdated copies of both that     *)
+(* disk and the watermark.                                                  *)
 ProvesLoss(log, source) == Before(PositionOf(source), log.covered)
 
-(* The log belongs to the start of the group that a forced quorum has       *)
-(* ended. It may come from the other side of a partition, which has counted *)
-(* its own views and updates. So however short the log is, it may have      *)
-(* updates that the group lacks.                                            *)
+(* True if a joiner's log, `log`, was written in the run of the group that  *)
+(* a forced quorum has ended. `group` is the running group's record of its  *)
+(* restarts. Such a log may come from the other side of a partition, which  *)
+(* has counted its own views and updates. So however short the log is, it   *)
+(* may have updates that the group lacks.                                   *)
 IsOverruled(log, group) ==
     LET earlier == SelectSeq(group.restarts, LAMBDA source : source.starts < group.era)
     IN  /\ log.updates > 0 /\ earlier # <<>>
@@ -476,9 +512,11 @@ RemovalRisk(m, copies) ==
 
 MayRemove(m, copies) == RemovalRisk(m, copies) = "none"
 
-(* The learner m may become a voter. If it has the service's state only in  *)
-(* memory, it would then count in quorums without having a log. So it first *)
-(* waits for its log to be written. The wait has a time limit, because the  *)
-(* service may no longer have logs.                                         *)
+(* True if the learner m may become a voter, as far as one service is       *)
+(* concerned. `copies` says which nodes have the service's state and its    *)
+(* latest log. If m has the state only in memory, it would count in quorums *)
+(* without having a log, so it first waits for its log to be written. The   *)
+(* wait has a time limit, because the service may no longer have logs.      *)
+(* `waited` is true once the limit has passed.                              *)
 MayPromote(m, copies, waited) == waited \/ ~ copies.logged \/ m \notin copies.states \/ m \in copies.latest
 =============================================================================

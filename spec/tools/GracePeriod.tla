@@ -78,21 +78,22 @@ Cover(p) ==
     /\ covered' = [covered EXCEPT ![p] = mark.generation]
     /\ UNCHANGED <<service, confirmed, trust>>
 
-(* Worker p claims the lock. The members confirm a claim that they know, or *)
-(* grant a new one. During the grace period they grant no new claim, but    *)
-(* believe a worker that held the lock before they started. While they      *)
-(* lower the watermark, they do not answer: p would rely on a generation    *)
-(* that is about to end, and the timeout of the next generation may be too  *)
-(* short for p.                                                             *)
+(* Worker p claims the lock. The members confirm the claim if p already     *)
+(* holds the lock, or grant the lock if it is free. During the grace period *)
+(* after a restart, they grant it only to a worker that held it before.     *)
+(* While they are lowering the timeout in the watermark, they do not        *)
+(* answer: p would rely on a generation of the watermark that is about to   *)
+(* end, and the next generation's timeout may be too short for p.           *)
 Claim(p) ==
     /\ \/ holder = p
        \/ holder = Nobody /\ phase \in (IF trust[p] = 0 THEN {"open", "lowering"} ELSE {"grace", "lowered"})
     /\ holder' = p /\ confirmed' = [confirmed EXCEPT ![p] = IF MayConfirm THEN covered[p] ELSE @]
     /\ UNCHANGED <<mark, planned, phase, wait, covered, trust>>
 
-(* Worker p relies on the lock for another timeout. It needs only the       *)
-(* watermark for this, so a holder keeps its lock however long the service  *)
-(* has no members.                                                          *)
+(* Worker p relies on the lock for another timeout. p may do so if the      *)
+(* watermark still has the generation in which the members confirmed its    *)
+(* lock. p needs no member for this, so it keeps its lock however long the  *)
+(* service is down.                                                         *)
 Trust(p) ==
     /\ IsCurrent(p) /\ trust' = [trust EXCEPT ![p] = Timeout(p)]
     /\ UNCHANGED <<mark, service, covered, confirmed>>
@@ -141,15 +142,20 @@ BeginLowering ==
     /\ phase' = "lowering" /\ planned' = NextMark(TicksInUse)
     /\ UNCHANGED <<mark, wait, holder, workers>>
 
-(* The planned watermark reaches the nodes. This may happen long after a    *)
-(* crash, when the only node that has stored it comes back.                 *)
+(* The planned watermark reaches the nodes. The members have earlier agreed *)
+(* on a watermark with a new generation and a shorter timeout, which the    *)
+(* variable `planned` holds. It now replaces the shared watermark, unless   *)
+(* the shared one is already greater. This may happen long after a crash,   *)
+(* when the only node that has stored the planned value comes back.         *)
 Spread ==
     /\ planned # NoMark /\ planned' = NoMark
     /\ mark' = (IF IsBelow(mark, planned) THEN planned ELSE mark)
     /\ UNCHANGED <<phase, wait, holder, workers>>
 
 (* All nodes have the planned watermark, and the members answer claims      *)
-(* again.                                                                   *)
+(* again. This ends the lowering of the watermark's timeout. The planned    *)
+(* watermark is the new value on which the members had agreed, and claims   *)
+(* are the workers' requests for the lock.                                  *)
 EndLowering ==
     /\ phase = "lowering" /\ planned = NoMark /\ phase' = "open"
     /\ UNCHANGED <<mark, planned, wait, holder, workers>>

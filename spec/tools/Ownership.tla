@@ -98,9 +98,10 @@ Begin(p) ==
     /\ work' = [work EXCEPT ![p] = applied.attempt] /\ begun' = begun \cup {applied.attempt}
     /\ UNCHANGED <<status, doubt, missed, members>>
 
-(* Worker p stops, and releases the job (finished: `isDone`). The worker    *)
-(* repeats the release if a restart has lost it. If the attempt was never   *)
-(* begun, the next attempt reuses its number.                               *)
+(* Worker p stops, and releases the job (finished: `isDone`). `isDone` says *)
+(* whether p has completed the job. p repeats the release if a restart of   *)
+(* the service has lost it. Attempts at the job are numbered, and if p      *)
+(* never began its attempt, the next attempt reuses the number.             *)
 Settle(p, isDone) ==
     /\ status[p] \in {"leased", "unleased"} /\ applied.holder = p /\ (isDone => applied.attempt \in begun)
     /\ work' = [work EXCEPT ![p] = 0]
@@ -142,9 +143,10 @@ Rejoin(p) ==
     /\ IsGone(p) /\ p \in Patient /\ status' = [status EXCEPT ![p] = "rejoined"]
     /\ UNCHANGED <<work, doubt, missed, members, begun>>
 
-(* Worker p renews its session. If the timeout has already passed, that     *)
-(* succeeds only if the service has not ended the session, and is not about *)
-(* to.                                                                      *)
+(* Worker p renews its session. p has joined again after an exclusion, and  *)
+(* the members stop timing its absence. If the session's timeout has        *)
+(* already passed, the renewal succeeds only if the service has not ended   *)
+(* the session, and is not about to.                                        *)
 Renew(p) ==
     /\ status[p] = "rejoined"
     /\ doubt[p] < Timeout(p) \/ (applied.holder = p /\ p \notin reaps)
@@ -188,8 +190,11 @@ Write ==
     /\ logged' = applied
     /\ UNCHANGED <<holders, applied, absence, reaps, begun>>
 
-(* All members fail, and one restarts the service. The workers continue. If *)
-(* only the oldest member fails, that is like Write and then Restart.       *)
+(* All members fail, and one restarts the service. The job's state falls    *)
+(* back to what was logged. The members forget how long each worker has     *)
+(* been absent, and any request in flight to end a session. The workers     *)
+(* continue. A failure of only the oldest member is modelled as the action  *)
+(* Write, which logs the state, followed by this action.                    *)
 Restart ==
     /\ applied' = logged /\ reaps' = {} /\ absence' = [p \in Worker |-> Untimed]
     /\ UNCHANGED <<holders, logged, begun>>
