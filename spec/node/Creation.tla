@@ -22,7 +22,8 @@ CONSTANT Preset      \* the nodes on which the setting `new` is left on, which i
 
 VARIABLE permitted   \* the nodes that have the operator's permission
 
-(* The node has never had a view, and knows of no list but the first.       *)
+(* True if node n looks as it does at its very first start: its disk        *)
+(* records no view, and no list of nodes but the cluster's first.           *)
 IsEmpty(n) == ~ disk[n].counts /\ disk[n].list = FirstList
 
 IsPreset(n) == n \in Preset
@@ -54,9 +55,11 @@ Permit(n) ==
 (* The process of n ends before it has used its permission.                 *)
 Lapse(n) == permitted' = permitted \ {n} /\ UNCHANGED vars
 
-(* The condition that this module adds to each step of Lifecycle. An        *)
-(* invitation to a new system may need permissions, and a node uses up its  *)
-(* permission when it pledges itself.                                       *)
+(* The condition that this module adds to each step of the module           *)
+(* Lifecycle. If the step invites nodes to bootstrap a cluster, these nodes *)
+(* must have any permission from the operator that they need. And a node    *)
+(* loses its permission as soon as it accepts an invitation, or begins to   *)
+(* join.                                                                    *)
 KeepsToPermissions ==
     /\ \A n \in Node : SystemOf(n)'.name = NewName => MayCreate(attempt'[n].offer.founders)
     /\ permitted' = {n \in permitted : Seeks(n)'}
@@ -76,9 +79,11 @@ CreationSpec == CreationInit /\ [][CreationNext]_<<vars, permitted>>
 (* first list answer that they are empty.                                   *)
 InitRunsOnce == permitted' \subseteq permitted \/ Views = {}
 
-(* We assume that if a node has stored a list that has been replaced, some  *)
-(* member of that list knows it. Unlike OutdatedListsAreKnown, this asks    *)
-(* nothing of empty nodes, so the first nodes may all lose their disks.     *)
+(* An assumption: if a node has stored a version of the list of nodes that  *)
+(* has since been replaced, some voter or learner of that version knows of  *)
+(* the replacement. Nodes with empty disks are exempt, so the original      *)
+(* nodes may all lose their disks. Lifecycle's stronger assumption,         *)
+(* OutdatedListsAreKnown, has no such exemption.                            *)
 StoredListsAreKnown == \A n \in Node : IsEmpty(n) \/ IsKnownAsOutdated(disk[n].list)
 
 CreationAssumptions ==

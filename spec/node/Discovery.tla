@@ -58,7 +58,10 @@ Lives == UNION {{n} \X (1..life[n]) : n \in Node}
 (* Decisions                                                                *)
 (****************************************************************************)
 
-(* These attempts, of different nodes, are enough to bootstrap a system.    *)
+(* True if the attempts S may bootstrap a cluster. An attempt is one start  *)
+(* of a node, and those in S belong to different nodes. S needs an attempt  *)
+(* of every node. If the cluster is declared new, the first attempts of a   *)
+(* majority are enough.                                                     *)
 Enough(S) ==
     \/ Cardinality(S) = Cardinality(Node)
     \/ New /\ 2 * Cardinality({x \in S : x[2] = 1}) > Cardinality(Node)

@@ -10,8 +10,9 @@
 EXTENDS LifecycleDefinitions
 
 (* n acquires a lease. Every site needs a lease, whether it votes or not.   *)
-(* All running nodes will have to wait for this lease before a restart,     *)
-(* because a node starts its timer for leases only when its site ends.      *)
+(* The lease records all nodes that are running now, because each must wait *)
+(* for the lease to end before it takes part in a restart of the cluster. A *)
+(* node begins that wait only when its own site ends.                       *)
 Acquire(n) ==
     /\ CanLease(n)
     /\ leases' = leases \cup {[holder |-> n, era |-> disk[n].view.list.era, waiting |-> {m \in Node : Runs(m)}]}
@@ -29,9 +30,10 @@ Bind(n) ==
     /\ disk' = [disk EXCEPT ![n].marks = @ \cup {"logged"}]
     /\ UNCHANGED <<attempt, admission, agreement, leases, raised>>
 
-(* All sites of this view have announced in it that they know of a logged   *)
-(* service (they are bound). The sites of all later views are then bound    *)
-(* too.                                                                     *)
+(* True if every site of `view` is in that view, and has announced there    *)
+(* that it knows of a logged service. Such a site is called bound, and acts *)
+(* only with half of the listed voters. The sites of all later views are    *)
+(* then bound too.                                                          *)
 AreBound(view) == \A m \in NodesOf(view.sites) : IsIn(m, view) /\ IsBound(m)
 
 (* n stores that all sites of its view are bound. A bound site knows of a   *)

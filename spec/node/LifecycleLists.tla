@@ -12,47 +12,52 @@
 (****************************************************************************)
 EXTENDS LifecycleViews
 
-(* n adopts another node's list. e is what the other node has stored, and d *)
-(* is the rest of the new disk of n. Leases under the previous list may     *)
-(* still last, whoever has granted them, so n starts its timer for them     *)
-(* again.                                                                   *)
+(* n adopts another node's list. This is the cluster's list of nodes in e,  *)
+(* the other node's stored record, and it must be newer than the list that  *)
+(* n has. The rest of the disk of n becomes d. Leases under the previous    *)
+(* list may still be in force, whoever has granted them, so n begins again  *)
+(* to wait for them to end.                                                 *)
 Adopt(n, d, e) ==
     /\ Precedes(d.list, e.list)
     /\ disk' = [disk EXCEPT ![n] = [d EXCEPT !.list = e.list]]
     /\ leases' = AwaitedBy(n)
     /\ UNCHANGED <<attempt, admission, agreement, raised>>
 
-(* The list belongs to a later era, which began without the vote of node n, *)
-(* so n must drop its stored votes. Since that era began, n may have        *)
-(* continued or restarted the earlier era with the evicted nodes, even if   *)
-(* it is a voter in this list. What n has stored would then seem to be      *)
-(* later than the records of the new era, and would hide their views.       *)
+(* True if node n must drop its stored votes on learning `list`, a list of  *)
+(* the cluster's nodes. That is so if the list belongs to a later era,      *)
+(* which a forced quorum began without the vote of n. In the meantime, n    *)
+(* may have continued or restarted the earlier era with the evicted nodes,  *)
+(* even if it is a voter in `list`. What n has stored would then seem newer *)
+(* than the records of the new era, and would hide their views.             *)
 IsOverruled(n, list) == list.era > disk[n].list.era /\ \A next \in disk[n].accepted : next.list.era # list.era
 
 (* Node n may adopt the list in another node's record e without dropping    *)
-(* its own votes. That is so within one era. A list of a later era needs a  *)
-(* node that has no site, and has voted for that era: a site enters a later *)
-(* era only by installing one of its views.                                 *)
+(* its own votes. The list in question is the cluster's list of nodes. If   *)
+(* it belongs to the era that n already knows, n always may. If it belongs  *)
+(* to a later era, n must have no site, and must have voted for that era. A *)
+(* site enters a later era only by installing one of the era's views.       *)
 MayKeepVotes(n, e) == e.list.era = disk[n].list.era \/ (Seeks(n) /\ ~ IsOverruled(n, e.list))
 
 (* n learns a list of nodes from another node's record.                     *)
 Learn(n, e) == MayKeepVotes(n, e) /\ Adopt(n, disk[n], e)
 
-(* A node with the disk d may confirm its list with the record e of another *)
-(* node. The other node must have installed that list, or have confirmed it *)
-(* in turn.                                                                 *)
-(*                                                                          *)
-(* A node that has only heard of a list still needs a majority of the       *)
-(* previous list to restart, and that may include a node that is removed    *)
-(* and gone. Confirming lifts this requirement, because the node takes over *)
-(* the other node's watermarks. Both nodes must be of the same system,      *)
-(* since a node of another system may know of a generation that this node   *)
-(* does not.                                                                *)
+(* True if a node whose disk holds d may treat the list of nodes that it    *)
+(* has only heard of as if it had installed it. We say that it confirms the *)
+(* list. For this it needs e, the stored record of another node that has    *)
+(* installed or confirmed the same list. Without confirming, a restart of   *)
+(* the cluster still needs a majority of the previous list, which may       *)
+(* include a node that is removed and gone. Confirming makes that           *)
+(* unnecessary, because the node takes over the watermarks in e. Both       *)
+(* records must be from the same run of the cluster, since a node of        *)
+(* another run may know of a generation that this node does not.            *)
 MayConfirm(d, e) == e.system = d.system /\ e.lastList = d.list
 
 Confirmed(d, e) == [d EXCEPT !.lastList = d.list, !.marks = @ \cup e.marks]
 
-(* n confirms its list with the record of another node.                     *)
+(* n confirms its list with the record of another node. n has only heard of *)
+(* its newest list of nodes, while the other node, whose record is e, has   *)
+(* installed or confirmed it. n takes over the watermarks in e, and from    *)
+(* now on treats the list as installed.                                     *)
 Confirm(n, e) ==
     /\ MayConfirm(disk[n], e) /\ Precedes(disk[n].lastList, disk[n].list)
     /\ disk' = [disk EXCEPT ![n] = Confirmed(@, e)]
@@ -61,6 +66,9 @@ Confirm(n, e) ==
 Forgotten(d) == [WithoutVotes(d) EXCEPT !.counts = FALSE, !.promised = 0, !.proposed = {}]
 
 (* n has ended its site, and drops what it has voted for in an earlier era. *)
+(* It does so because e, the stored record of another node, has a list of   *)
+(* nodes from a later era that began without the vote of n. n adopts that   *)
+(* list.                                                                    *)
 Forget(n, e) == Seeks(n) /\ IsOverruled(n, e.list) /\ Adopt(n, Forgotten(disk[n]), e)
 
 ForcedList(list, Q) ==

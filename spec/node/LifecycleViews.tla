@@ -64,24 +64,27 @@ After(view) ==
     {later \in {each.view : each \in decided} :
         later.system = view.system /\ later.list.era = view.list.era /\ later.id > view.id}
 
-(* True if node n may vote on the successor of `view`. It votes for its     *)
-(* running site or, from its stored votes, for a site that has ended. It    *)
-(* must not vote in a view of an earlier era than the latest that it knows, *)
-(* since the vote would overwrite what it has stored about the latest era.  *)
+(* Node n may vote in this view. It votes on the view that is to follow     *)
+(* `view`, either for its running site or, from its stored votes, for a     *)
+(* site that has ended. It must not vote in a view of an earlier era than   *)
+(* the latest that it knows, since the vote would overwrite what it has     *)
+(* stored about the latest era.                                             *)
 Votes(n, view) ==
     /\ disk[n].system = view.system /\ disk[n].sites \cap view.sites # {}
     /\ ~ disk[n].sealed /\ view.list.era >= disk[n].list.era
 
-(* The disk d after its node has voted for the proposal `next` in this      *)
-(* view. A node that votes for an ended site may not know the view, and     *)
-(* takes it from the request.                                               *)
+(* The new contents of the disk d, after its node has voted for `next` as   *)
+(* the successor of `view`. The disk stores `view` too, because a node that *)
+(* votes for an ended site may only have learned that view from the request *)
+(* for its vote.                                                            *)
 Voted(d, view, next) == [d EXCEPT !.view = view, !.accepted = {next}, !.proposed = Proposing(d, next.list)]
 
-(* This view may change the list of nodes to `list`. Nodes may be added or  *)
+(* True if the sites of `view` may change the cluster's list of nodes to    *)
+(* `list`. A change of roles is always allowed. Nodes may be added or       *)
 (* removed only if every majority of the view has a node with a data        *)
-(* directory, which remembers the change. A node without one falls back to  *)
-(* the first list when it restarts, and the nodes of that list could then   *)
-(* bootstrap a second system.                                               *)
+(* directory, which remembers the change. A node without a directory falls  *)
+(* back to the cluster's first list when it restarts, and the nodes of the  *)
+(* first list could then bootstrap a second cluster.                        *)
 MayRelist(view, list) == Listed(list) = Listed(view.list) \/ Half(Node \ Forgetful, Voters(view))
 
 (* The sites that may be in the view after this one.                        *)
@@ -116,16 +119,18 @@ Accept(n, ballot) ==
     /\ UNCHANGED <<attempt, admission, decided, leases, raised>>
 
 (* The witness n takes view `view.id`. A witness is a restarted node that   *)
-(* votes for its ended site. It adopts a later view not only when it        *)
-(* accepts a proposal, but also when it is asked for a promise.             *)
+(* votes for its ended site. Here n stores a later view of that site than   *)
+(* it knew, without voting. This happens when a coordinator asks n for a    *)
+(* promise, before it makes a proposal.                                     *)
 Testify(n, view) ==
     /\ Votes(n, view) /\ SiteOf(n) \notin view.sites /\ view.id > disk[n].view.id
     /\ ~ Precedes(disk[n].list, view.list)
     /\ disk' = [disk EXCEPT ![n].view = view, ![n].accepted = {}]
     /\ UNCHANGED <<attempt, admission, agreement, leases, raised>>
 
-(* The disk d after this site has installed the view. The view supersedes   *)
-(* all that earlier sites of the node have voted for or promised.           *)
+(* The new contents of the disk d, after its node has installed `view` as   *)
+(* the site `site`. `marks` are the watermarks that come with the view. The *)
+(* view supersedes all that the node has voted for or promised before.      *)
 Installed(d, site, view, marks) ==
     [list |-> IF view.list = FirstList THEN d.list ELSE view.list,
      system |-> view.system, sites |-> {site}, view |-> view,
@@ -143,10 +148,12 @@ Decide(n, view) ==
     /\ Enter(n, view, {})
     /\ decided' = decided \cup {[view |-> view, marks |-> disk[n].marks]}
 
-(* The proposal in this ballot has enough votes for node n to commit it. A  *)
-(* majority of the view is enough if the list of nodes stays the same, so a *)
-(* view may shrink below half of the listed voters. A change of the list    *)
-(* needs a full quorum (see IsQuorum).                                      *)
+(* True if node n may commit the proposed view in `ballot`, a record of a   *)
+(* proposal and its votes. A majority of the current view's voters is       *)
+(* enough if the cluster's list of nodes stays the same, so a view may      *)
+(* shrink below half of the listed voters. A change of the list also needs  *)
+(* half of the listed voters, if n knows of a logged service (see           *)
+(* IsQuorum).                                                               *)
 MayCommit(n, ballot) ==
     IF ballot.next.list = ballot.view.list THEN Majority(ballot.votes, Voters(ballot.view))
     ELSE IsQuorum(n, ballot.votes, ballot.view)
@@ -186,7 +193,9 @@ StartOver(n, d) ==
 Restart(n) == StartOver(n, disk[n])
 
 (* A node that is down takes no step, so its crash is seen when it starts.  *)
-(* The module therefore has one step for both.                              *)
+(* The module therefore has one step for both: a start of node n is the     *)
+(* same as the action Restart, in which n loses its site and looks for a    *)
+(* cluster again.                                                           *)
 Start(n) == Restart(n)
 
 WithoutVotes(d) == [d EXCEPT !.sites = {}, !.view = NoView, !.accepted = {}]

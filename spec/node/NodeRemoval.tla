@@ -54,9 +54,10 @@ MayAsk(n, m) == n = m /\ ~ IsNeeded(n, m)
 
 IsBeingRemoved(n) == n \notin Listed(n) \/ \E list \in asked[n] : n \notin list.nodes
 
-(* The watermark that a node learns together with this list. A node         *)
-(* announces its watermark before it sends a request or a view, on the same *)
-(* connection.                                                              *)
+(* The value of the watermark that a node learns when it installs `list`, a *)
+(* new list of nodes. This is the value at the node that asked for the      *)
+(* list. A node announces its watermark before it sends a request or a      *)
+(* view, on the same connection.                                            *)
 ShownWith(list) == list.value
 
 (****************************************************************************)

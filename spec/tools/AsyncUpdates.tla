@@ -74,9 +74,11 @@ MayAnswer(m, p) ==
     /\ m \in Survivors /\ (p \in Member => m = p)
     /\ past[p] \subseteq delivered[m]
 
-(* The messages that are not lost if the processes Q fail. A message is     *)
-(* kept if a survivor knows of it, or if an earlier failure has kept it. A  *)
-(* P is also kept if any member has delivered it, because P is uniform.     *)
+(* The messages that will still be delivered if the processes Q fail now. A *)
+(* message is kept if a survivor knows of it, or if it was kept at an       *)
+(* earlier failure. A request for the semaphore (P) is also kept if any     *)
+(* member has delivered it, because it is a uniform multicast. All messages *)
+(* that causally precede a kept message are kept too.                       *)
 Kept(Q) ==
     WithCauses((UNION {past[p] : p \in Survivors \ Q})
                \cup {order[i] : i \in DOMAIN order}

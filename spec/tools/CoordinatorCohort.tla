@@ -80,10 +80,11 @@ InDoubt(p) == \E i \in DOMAIN Line : Line[i] = p /\ \E j \in 1..(i - 1) : Line[j
 (* Some participant after p could take over from p, as far as p knows.      *)
 HasCohort(p) == \E i, j \in DOMAIN Line : i < j /\ Line[i] = p /\ Line[j] \notin Seen(p, "fail")
 
-(* Member p would carry out the action if it became the coordinator. A      *)
-(* stopping member does so only if its own work needs the request, or if it *)
-(* has no cohort and is not yet leaving. It does not take back an earlier   *)
-(* decline.                                                                 *)
+(* Member p would carry out the action if it became the coordinator. The    *)
+(* action is the work that the request asks for. A member that has not been *)
+(* told to stop always would. A stopping member would if its own remaining  *)
+(* work needs the request. It also would if no other participant could take *)
+(* over, unless it has already begun to leave or has declined.              *)
 Accepts(p) ==
     \/ p \notin stopping
     \/ p \in needs
@@ -159,9 +160,11 @@ Decline(p) ==
     /\ Coordinates(p)
     /\ Say("decline", p, Everybody)
 
-(* Member p leaves. This step is not part of Work, the steps that the call  *)
-(* can rely on. Other requests may delay the member for any time, and this  *)
-(* call must not wait for them.                                             *)
+(* Member p leaves. p sends a farewell message, which tells the others that *)
+(* it has left no action half done. The guarantee that a call ends does not *)
+(* rely on this step, which is therefore not part of the definition Work.   *)
+(* Other requests may delay the member for any time, and this call must not *)
+(* wait for them.                                                           *)
 Leave(p) ==
     /\ p \in leaving \ crashed
     /\ p \in draining \cup (needs \cap acting) => p \in Made("reply")

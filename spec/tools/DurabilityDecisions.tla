@@ -78,9 +78,9 @@ Shorter(a, b) ==
     IF a.starts # b.starts THEN a.starts < b.starts
     ELSE IF a.view # b.view THEN a.view < b.view ELSE a.updates < b.updates
 
-(* What a group remembers about a log from which it was restarted.          *)
-(* `sufficed` is true if the watermark showed that this log had every       *)
-(* acknowledged update.                                                     *)
+(* The record that a group keeps about a log from which it was restarted.   *)
+(* `mark` says how far that log went. `sufficed` is true if the watermark   *)
+(* showed that the log had every acknowledged update.                       *)
 Source(mark, sufficed) ==
     [starts |-> mark.starts, view |-> mark.view, updates |-> mark.updates,
      starter |-> mark.starter, sufficed |-> sufficed]
@@ -180,9 +180,11 @@ HasHalf(mark, list) == list.strict => IsHalf(NodesIn(mark), Counted(mark, list))
 
 AllHaveLogged(mark, logged) == NodesIn(mark) \subseteq logged
 
-(* The group has to begin a new era before it raises the watermark again.   *)
-(* That is so after a forced quorum, because the evicted nodes may still    *)
-(* count in the quorums of the old era.                                     *)
+(* True if the group, whose position is `mark`, must begin a new era before *)
+(* it raises the watermark again. That is so if the cluster's list of       *)
+(* nodes, `list`, shows that a quorum was forced after the group's current  *)
+(* run began. The evicted nodes may still count in the quorums of the old   *)
+(* era.                                                                     *)
 NeedsEra(mark, list) == mark.starts < list.era
 
 MayRaise(mark, list, logged) ==
@@ -237,15 +239,20 @@ Farthest(marks) ==
 FarthestOf(marks) == CHOOSE m \in {Least(S) : S \in {Farthest(marks)}} : TRUE
 Best(marks)       == marks[FarthestOf(marks)]
 
-(* The nodes of the last logged view whose members are not among those that *)
-(* wait for the restart. Their logs may go farther than all that are        *)
-(* present.                                                                 *)
+(* The absent nodes whose logs may go farther than those of the members     *)
+(* that wait for a restart. `marks` describes the log of each waiting       *)
+(* member. The result is the nodes that are in the last view of the longest *)
+(* log, but are not waiting. If that log names no nodes, all nodes that the *)
+(* service expects according to `list` take the place of the view.          *)
 Missing(marks, list) ==
     LET awaited == IF Best(marks).nodes = <<>> THEN Expected(list, DOMAIN marks) ELSE NodesIn(Best(marks))
     IN  awaited \ DOMAIN marks
 
-(* The node whose log goes farthest. If all members of the last logged view *)
-(* are present, the oldest member wins a tie.                               *)
+(* The waiting node whose log goes farthest, and which is therefore the     *)
+(* candidate to restart the group. `marks` describes the log of each member *)
+(* that waits for the restart, and `list` is the cluster's list of nodes.   *)
+(* If all members of the last logged view are waiting, the oldest wins a    *)
+(* tie.                                                                     *)
 LastToFail(marks, list) ==
     LET nodes == Best(marks).nodes
         ranks == {i \in DOMAIN nodes : nodes[i] \in Farthest(marks)}
@@ -274,13 +281,17 @@ Awaited(survey) ==
         THEN among(counted)    \* a damaged last write cannot be told from one that a crash has interrupted
         ELSE IF survey.waited /\ IsMajority(DOMAIN marks, counted) THEN {} ELSE among(survey.running)
 
-(* Some log that is present has every acknowledged update, provided that    *)
-(* the watermarks can be trusted. It is enough that one log reaches the     *)
-(* watermark, and does not lack its end.                                    *)
+(* True if the watermarks, `known`, show that some member that waits for a  *)
+(* restart has every acknowledged update in its log. `marks` describes the  *)
+(* logs of these members. It is enough that one log reaches the watermark's *)
+(* view, and does not lack its end. The caller must check that the          *)
+(* watermarks can be trusted.                                               *)
 SufficesByTheWatermark(marks, known) == \E m \in DOMAIN marks : Reaches(marks[m], known) /\ ~ marks[m].short
 
-(* The service is new, or has failed before it logged anything beyond its   *)
-(* first view.                                                              *)
+(* True if the service has no data to recover: it is new, or has failed     *)
+(* before it logged anything beyond its first view. `marks` describes the   *)
+(* logs of the members that wait to start it, and `known` holds its         *)
+(* watermarks.                                                              *)
 IsNew(marks, known) ==
     /\ ~ Shorter([starts |-> 1, view |-> 1, updates |-> 0], Best(marks))
     /\ known.starts = 0 /\ IsMajority(Undamaged(marks), DOMAIN marks)
@@ -317,21 +328,21 @@ IsWitnessed(marks, holders, list) ==
     IN  IF holders = {} THEN Best(marks).starts > 0 /\ NodesIn(Best(marks)) \subseteq Intact(marks)
         ELSE IsMajority(Intact(marks), sure \cup (Expected(list, DOMAIN marks) \ Intact(marks)))
 
-(* The logs that are present show by themselves that the farthest of them   *)
-(* has every acknowledged update. This rule applies if the watermarks are   *)
-(* lost or may be stale.                                                    *)
-(*                                                                          *)
-(* The local definition must not be called `holders`: in an action, TLC     *)
-(* would take it for the variable of that name.                             *)
+(* True if the logs of the members that wait for a restart, `marks`, prove  *)
+(* by themselves that the longest of them has every acknowledged update. A  *)
+(* restart uses this rule if the watermarks, `known`, are lost or may be    *)
+(* stale. `list` is the cluster's list of nodes. (The local definition must *)
+(* not be called `holders`: in an action, TLC would take it for the         *)
+(* variable of that name.)                                                  *)
 SufficesByTheLogs(marks, known, list) ==
     LET counted == IF list.strict THEN Counted(Best(marks), list) ELSE {}
     IN  /\ Missing(marks, list) = {} /\ Reaches(Best(marks), known)
         /\ IF IsNew(marks, known) THEN counted \subseteq DOMAIN marks ELSE IsWitnessed(marks, counted, list)
 
-(* True if node n is the one that should restart the group now, from its    *)
-(* own log. `survey` is what n has learned from the members that wait for   *)
-(* the restart. The log of n must go farthest. It must also be known to     *)
-(* have every acknowledged update, unless an operator forces the recovery.  *)
+(* Node n is the one to restart the group. The decision rests on `survey`,  *)
+(* which is what n has learned from the members that wait for the restart.  *)
+(* The log of n must go farthest. It must also be known to have every       *)
+(* acknowledged update, unless an operator forces the recovery.             *)
 Restarts(n, survey) ==
     \E marks \in {Usable(survey)} :
         IF survey.forced THEN n = FarthestOf(IF Best(marks).starts > 0 THEN marks ELSE survey.marks)
@@ -353,8 +364,9 @@ NextEra(last, clock) == IF last - 60 <= clock THEN Larger(last + 1, clock) ELSE 
 
 LastStart(known) == Larger(known.starts, known.view[1])
 
-(* This restart may give up acknowledged updates, because an operator has   *)
-(* forced the recovery or has restored the log from a backup.               *)
+(* True if a restart from `log` may give up acknowledged updates. That is   *)
+(* so if the log was restored from a backup, or if `survey`, the member's   *)
+(* knowledge at the restart, says that an operator has forced the recovery. *)
 StartsOver(log, survey) == survey.forced \/ IsRestored(log)
 
 (* True if a restart from `log` cannot simply number the group's new run by *)
@@ -381,8 +393,9 @@ HoldersAtStart(log, survey) ==
         before  == IF log.nodes = <<>> THEN Expected(survey.list, present) ELSE NodesIn(log)
     IN  IF survey.forced THEN present ELSE present \cup log.holders \cup before
 
-(* The mark (the position and history) of the group when it has been        *)
-(* restarted from this log.                                                 *)
+(* The mark (the record of position and history) of the group just after    *)
+(* the member `starter` has restarted it from `log`. `survey` is what this  *)
+(* member has learned from the others that waited for the restart.          *)
 Reloaded(log, survey, starter) ==
     LET starts == NextStarts(log, survey)
     IN  [Restarted(log, starts, starter, IsTrusted(survey.known) /\ ~ survey.forced)
@@ -419,15 +432,17 @@ Restored(mark, known, starter) ==
 (* When a longer log is discarded                                           *)
 (****************************************************************************)
 
-(* The marks a and b may belong to the same start of the group. Equal       *)
-(* numbers are not enough, because two starts can get the same number if    *)
-(* the watermarks are lost. So we also compare who has started the group.   *)
+(* True if the log positions a and b may belong to the same run of the      *)
+(* group. Equal numbers of the run are not enough, because two runs can get *)
+(* the same number if the watermarks are lost. So we also compare which     *)
+(* member began the run, if both positions record that.                     *)
 MayBeSameStart(a, b) == a.starts = b.starts /\ (a.starter = b.starter \/ a.starter = 0 \/ b.starter = 0)
 
-(* The log of a joiner may have updates that the group lacks. We compare    *)
-(* the views before the numbers of updates. A member that failed in an      *)
+(* True if a joiner's log, `log`, may have updates that the running group   *)
+(* lacks. `group` is the group's record of its position and its restarts.   *)
+(* We compare views before numbers of updates. A member that failed in an   *)
 (* earlier view may have logged updates that the survivors never got, but   *)
-(* those were never acknowledged.                                           *)
+(* those were never acknowledged, and do not count.                         *)
 IsAhead(log, group) ==
     LET oldest == IF group.restarts = <<>> THEN group ELSE group.restarts[1]
     IN  /\ log.updates > 0
@@ -479,13 +494,18 @@ Fate(log, group, known) ==
     ELSE IF \E source \in Replacing(log, group) : ProvesLoss(log, source) THEN "lost"
     ELSE "unacknowledged"
 
-(* A joiner whose log has this fate fails, and leaves its log unchanged.    *)
-(* "unlogged" means that the joiner has a log, while the group has been     *)
-(* running without logs.                                                    *)
+(* True if a joiner must fail, and leave its log unchanged. `fate` is the   *)
+(* result of comparing its log with the group's state. The joiner is        *)
+(* refused if its log may have acknowledged updates that the group lacks    *)
+(* ("ahead"), proves that the group has restarted from an outdated log      *)
+(* ("lost"), or exists although the group has been running without logs     *)
+(* ("unlogged").                                                            *)
 IsRefused(fate) == fate \in {"ahead", "lost", "unlogged"}
 
-(* A joiner whose log has this fate saves a copy of the log before it       *)
-(* overwrites it.                                                           *)
+(* True if a joiner saves a copy of its log before overwriting it. `fate`   *)
+(* is the result of comparing the log with the group's state. A copy is     *)
+(* saved if the log may have updates that a new era has given up, or has    *)
+(* updates that were never acknowledged.                                    *)
 IsCopied(fate) == fate \in {"given up", "unacknowledged"}
 
 (****************************************************************************)
@@ -501,7 +521,9 @@ IsCopied(fate) == fate \in {"given up", "unacknowledged"}
 (* - listed and strict: as in a list of nodes (see Voting).                 *)
 (****************************************************************************)
 
-(* Why node m must not be removed now, or "none".                           *)
+(* The reason why removing node m from the cluster would now endanger a     *)
+(* service's data, as a short text, or "none" if it is safe. `copies` says  *)
+(* which nodes have the service's state and its latest log.                 *)
 RemovalRisk(m, copies) ==
     LET staying == copies.listed \ {m}
     IN  IF m \in copies.states /\ copies.states \cap staying = {} THEN "only state"

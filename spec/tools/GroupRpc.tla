@@ -45,9 +45,10 @@ Replies    == Cardinality(With("reply"))
 (* which members got the request.                                           *)
 Respondents == members
 
-(* The answer that member m sends when its entry ends with `what`. If the   *)
-(* entry declares a quorum of n, only the n oldest members reply, and the   *)
-(* others send a null reply.                                                *)
+(* The answer that member m sends when its request handler (its entry) ends *)
+(* with `what`, which is "reply", "null" or "error". Normally the answer is *)
+(* `what`. But if the handler declares a quorum of n, only the n oldest     *)
+(* members reply, and the others send a null reply, which has no result.    *)
 AnswerOf(m, what) == IF what = "reply" /\ quorum > 0 /\ m > quorum THEN "null" ELSE what
 
 (* The number of replies for which the caller waits. A caller that wants a  *)

@@ -69,9 +69,10 @@ Ask(p, q) ==
     /\ heard' = [heard EXCEPT ![p][q] = phase[q]]
     /\ UNCHANGED <<phase, gaveUp>>
 
-(* Member q tells p not to wait for it. The tasks of q have ended, but its  *)
-(* `async with` cannot end before that of p, for example because one task   *)
-(* exits both.                                                              *)
+(* Member q tells p not to wait for it. p has finished, and is waiting for  *)
+(* the other members before it leaves. The tasks of q have ended too, but   *)
+(* the `async with` statement of q cannot end before that of p, for example *)
+(* because one task exits both. So p counts q as finished.                  *)
 Waive(p, q) ==
     /\ phase[p] = "finished" /\ phase[q] = "stopping"
     /\ heard' = [heard EXCEPT ![p][q] = "finished"] /\ gaveUp' = TRUE

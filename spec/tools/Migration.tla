@@ -49,8 +49,9 @@ Range(s) == {s[i] : i \in DOMAIN s}
 (* that it will succeed member `old`.                                       *)
 Replaced(old, new) == {c \in successors : c[1] = old \/ c[2] = new}
 
-(* The members by rank, after each member in Q has been replaced by its     *)
-(* successor, if that successor is in view v.                               *)
+(* The application's list of members, by rank, after each member in the set *)
+(* Q has handed its rank to its successor. A member keeps its rank if it    *)
+(* has no successor in the view v.                                          *)
 Handed(Q, v) ==
     [i \in DOMAIN places |->
         LET heirs == {p \in Range(v) : places[i] \in Q /\ <<places[i], p>> \in successors}
@@ -63,8 +64,9 @@ GetsNewPlace(p) == p \notin Range(view) /\ \A c \in successors : c[2] # p
 (* succeed a member.                                                        *)
 Without(p) == {c \in successors : c[2] # p}
 
-(* The processes in Q that have no rank after this step, so that their      *)
-(* migration has not ended.                                                 *)
+(* The processes in Q that still have no rank in the application's list of  *)
+(* members after the current step. Their attempt to replace a member has    *)
+(* therefore not ended.                                                     *)
 Unplaced(Q) == Q \ Range(places')
 
 (* The processes that have joined the group to succeed a member in Q.       *)
@@ -118,8 +120,11 @@ Install(v) ==
     /\ successors' = {c \in successors : c[1] \in Range(v)}
 
 (* The members update the lock, and the processes in Q still want to        *)
-(* succeed a member. This is part of every step Announce, HandOver,         *)
-(* Withdraw and Install.                                                    *)
+(* succeed a member. That is, Q is the set of migrating processes, from     *)
+(* which this step removes those that now have a rank. If the lock's holder *)
+(* has left the group, the lock passes to the process that it had named,    *)
+(* provided that this process is a member. This is part of every step that  *)
+(* changes the view, the ranks or the announced successors.                 *)
 Follow(Q) ==
     /\ migrating' = Unplaced(Q)
     /\ holder' = IF holder \subseteq Range(view') THEN holder ELSE heir \cap Range(view')

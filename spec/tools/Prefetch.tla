@@ -147,9 +147,11 @@ Join(donor) ==
     /\ UNCHANGED <<state, ticket, pieces>>
 
 (* The joiner rejects the tail of `donor`, drops its copy, and has to join  *)
-(* again. The tail (the buffered changes) belongs to the right attempt. But *)
-(* its transfer breaks, or one of its changes has a different outcome on    *)
-(* the copy than it had at the donor.                                       *)
+(* again. The tail is the changes that the donor has buffered since the     *)
+(* joiner prefetched its copy of the state. Here the tail does belong to    *)
+(* the joiner's current attempt. But its transfer breaks, or one of its     *)
+(* changes has a different outcome on the joiner's copy than it had at the  *)
+(* donor.                                                                   *)
 Reject(donor) ==
     /\ phase = "joining" /\ kept[donor].complete /\ Fits(donor)
     /\ kept' = [kept EXCEPT ![donor] = AfterJoin(donor)] /\ copy' = NoCopy
