@@ -7,6 +7,8 @@
 EXTENDS MCCreation
 
 (* Planted bug: empty nodes create a cluster without an operator's          *)
-(* permission.                                                              *)
+(* permission. The right rule is that the nodes Q need a permission if all  *)
+(* of them have empty disks. With the bug, nodes that have lost their disks *)
+(* can create a second cluster.                                             *)
 NeedsNoPermission(Q) == TRUE
 =============================================================================

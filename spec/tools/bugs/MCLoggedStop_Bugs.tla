@@ -6,6 +6,9 @@
 (****************************************************************************)
 EXTENDS MCLoggedStop
 
-(* Planted bug: a member leaves as soon as its own work is over.            *)
+(* Planted bug: a stopping member p of a logged service leaves as soon as   *)
+(* its own work is over. The right rule is that p stays while other         *)
+(* stopping members need its log for a quorum. With the bug, those members  *)
+(* may be unable to finish their work.                                      *)
 LeavesAtOnce(p) == TRUE
 =============================================================================

@@ -3,38 +3,57 @@
 (* Planted bugs of Migration. Each is a definition that is wrong on         *)
 (* purpose. A model in models.toml puts it in place of the right            *)
 (* definition, and TLC must then find a violation.                          *)
+(*                                                                          *)
+(* In a migration, a new process (the successor) announces that it will     *)
+(* replace a member, and takes over that member's rank and locks.           *)
 (****************************************************************************)
 EXTENDS MCMigration
 
 (* Planted bug: a process that announces itself twice becomes the successor *)
-(* of two members.                                                          *)
+(* of two members. The right rule is that the announcement that process     *)
+(* `new` will replace member `old` cancels any earlier announcement by      *)
+(* `new`.                                                                   *)
 SucceedsTwo(old, new) == {c \in successors : c[1] = old}
 
 (* Planted bug: the successor does not get the old member's rank if that    *)
-(* member fails before the handover.                                        *)
+(* member fails before the handover. The right rule is that the successor,  *)
+(* which was to replace the member, takes over the rank in that case too.   *)
+(* With the bug, the other members do not see the migration as a single     *)
+(* event.                                                                   *)
 InheritsNoPlace(v) == {}
 
 (* Planted bug: a successor gets a rank of its own when it joins, like an   *)
-(* ordinary member.                                                         *)
+(* ordinary member. The right rule is that a process p that joins to        *)
+(* replace a member has no rank until it takes over that member's. With the *)
+(* bug, the other members do not see the migration as a single event.       *)
 JoinsAsUsual(p) == p \notin Range(view)
 
-(* Planted bug: the announcement of a successor stays in force after the    *)
-(* successor has given up.                                                  *)
+(* Planted bug: process p gives up its attempt to replace a member, but the *)
+(* members still record p as that member's successor. The right rule        *)
+(* deletes the record. With the bug, the record is left behind.             *)
 KeepsAnnouncement(p) == successors
 
-(* Planted bug: a successor that has taken over the rank still waits to     *)
-(* replace its predecessor.                                                 *)
+(* Planted bug: a process that has replaced a member, and taken over its    *)
+(* rank, is still recorded as waiting to do so. The right rule keeps only   *)
+(* those of the processes Q that have no rank yet. With the bug, the record *)
+(* is left behind.                                                          *)
 StaysSuccessor(Q) == Q
 
 (* Planted bug: a lock that has passed to a successor once does not pass on *)
-(* at the next migration.                                                   *)
+(* at the next migration. The right rule is that a lock passes to the       *)
+(* process that replaces its holder at every migration. With the bug, the   *)
+(* second migration loses the lock.                                         *)
 InheritsOnce == IF inherited' THEN {} ELSE Heir'
 
-(* Planted bug: a successor that has given up still gets the lock when the  *)
-(* holder leaves.                                                           *)
+(* Planted bug: a process gives up its attempt to replace a lock's holder,  *)
+(* but still gets the lock when the holder leaves. The right rule passes    *)
+(* the lock only to a current successor. With the bug, the lock belongs to  *)
+(* a process that will never release it.                                    *)
 KeepsHeir == IF Heir' = {} /\ holder' = holder THEN heir ELSE Heir'
 
-(* Planted bug: if the old member leaves while a running entry holds the    *)
-(* lock, the lock passes to the successor, which does not know of it.       *)
+(* Planted bug: a member is replaced while one of its running request       *)
+(* handlers (entries) holds a lock, and the lock passes to the successor.   *)
+(* The right rule does not pass on such a lock, because the successor does  *)
+(* not know of it and would never release it.                               *)
 InheritsFromEntry == IF owner' = {} THEN SuccessorsOf(holder)' ELSE Heir'
 =============================================================================

@@ -6,7 +6,9 @@
 (****************************************************************************)
 EXTENDS MCRecoveryDrop
 
-(* Planted bug: a joiner deletes its old log as soon as it has the state of *)
-(* the group, before the watermark has passed that log.                     *)
+(* Planted bug: the joiner at node n deletes its old log as soon as it has  *)
+(* the group's state. The right rule waits until the watermark, which says  *)
+(* how far a log must go for a restart, has passed the old log. With the    *)
+(* bug, acknowledged updates can be left on fewer than half of the nodes.   *)
 DropsAnyLog(n) == TRUE
 =============================================================================

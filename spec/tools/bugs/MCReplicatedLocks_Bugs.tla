@@ -6,7 +6,9 @@
 (****************************************************************************)
 EXTENDS MCReplicatedLocks
 
-(* Planted bug: the requests of transactions are plain ABCASTs, like the    *)
-(* updates of a logged Map, instead of uniform ones.                        *)
+(* Planted bug: the requests of transactions are sent as plain ABCASTs. The *)
+(* right rule sends them as uniform ones, which all surviving members       *)
+(* deliver if any member does. With the bug, an update can be lost. `entry` *)
+(* is the kind of request.                                                  *)
 AlwaysPlain(entry) == "abcast"
 =============================================================================
