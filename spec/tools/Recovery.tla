@@ -18,6 +18,14 @@
 (* The module leaves out the settings `nodes` and `prefer_availability`,    *)
 (* members of older releases, and logs that are added to a running service. *)
 (*                                                                          *)
+(* A start is one run of the group, from its creation until all its members *)
+(* have failed. A mark says how far a log goes. A holder is a node that has *)
+(* a log of the service. The watermark, stored outside the logs, is the     *)
+(* latest view in which an update may have been acknowledged. A view is     *)
+(* covered once the watermark has reached it. The lobby is the set of       *)
+(* members that wait to restart the group. A version is a sequence of       *)
+(* updates, and is confirmed once no crash can lose it.                     *)
+(*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 3.6 and 3.8; Skeen, Determining *)
 (* the Last Process to Fail, 1985. Both assume that logs are never lost.    *)
 (* Python: src/vsync/tools/durability/                                      *)
@@ -26,10 +34,12 @@ EXTENDS RecoveryGroup
 
 NoBackup == [node |-> 0, mark |-> NoMark, version |-> <<>>]
 
-(* A node that is down is modelled as a member that is waiting and takes no *)
-(* step. So all members begin in the state after Open. At first, the group  *)
-(* has the members `group`, and the watermark is at view `known.view[2]` of *)
-(* start `known.view[1]`.                                                   *)
+(* The initial state, in which all logs are empty and every member waits to *)
+(* enter the group. A node that is down is modelled as a member that is     *)
+(* waiting and takes no step. So all members begin in the state after Open, *)
+(* which opens the log. The next sentence is a template with which          *)
+(* counterexamples begin. At first, the group has the members `group`, and  *)
+(* the watermark is at view `known.view[2]` of start `known.view[1]`.       *)
 RecoveryInit ==
     /\ phase = [n \in Node |-> "waiting"] /\ fate = [n \in Node |-> ""] /\ replied = [n \in Node |-> 0]
     /\ log = [n \in Node |-> NoMark] /\ replica = log /\ writing = log
@@ -56,16 +66,21 @@ Clock ==
     1 + Greatest({known.starts, known.era, list.era, forcedFrom, backup.mark.starts}
                     \cup {log[n].starts : n \in Node} \cup {replica[n].starts : n \in Node} \cup {a.view[1] : a \in answers})
 
-(* What a member learns when the members Q wait together to restart the     *)
-(* group. We assume that it has waited for further members, and that no     *)
-(* other node is running, because the rules then allow the most.            *)
+(* The record from which a member decides whether to restart the group,     *)
+(* when the members Q wait together for a restart. It says how far their    *)
+(* logs go, and has the watermarks and the cluster's list of nodes.         *)
+(* `forced` is true if an operator forces the restart. We assume that the   *)
+(* member has waited for further members, and that no other node is         *)
+(* running, because the rules then allow the most.                          *)
 Survey(Q, forced) ==
     [marks |-> [m \in Q |-> log[m]], known |-> known, list |-> list,
      running |-> Q, waited |-> TRUE, forced |-> forced, clock |-> Clock]
 
-(* The nodes in Q whose logs are older copies, and can be checked against   *)
-(* the log of another member of the same view. The comparison either        *)
-(* exposes such a copy, or shows that it lacks nothing.                     *)
+(* The nodes in Q whose logs were replaced by a backup without anybody      *)
+(* noticing, but can be checked at a restart by the members Q. A log can be *)
+(* checked if another member of its last view is in Q, with an intact log.  *)
+(* Comparing the two logs either exposes the backup, or shows that it lacks *)
+(* nothing.                                                                 *)
 Compared(Q) == {n \in rolledBack \cap Q : NodesIn(log[n]) \cap (Q \ lost) # {}}
 
 (* The sequences of updates with which a new era may begin, if it begins    *)
@@ -87,7 +102,8 @@ Reload(n, Q, forced) ==
 
 (* Member n decides to restart the group from its log, which has the        *)
 (* updates `stored[n]` and ends in view `log[n].view` of start              *)
-(* `log[n].starts`; the lobby has the members Q.                            *)
+(* `log[n].starts`; the lobby has the members Q. The lobby is the set of    *)
+(* members that wait for the restart after all members have failed.         *)
 RestartGroup(n, Q) == group = {} /\ Reload(n, Q, FALSE) /\ UNCHANGED forcedFrom
 
 (* Member n creates the group. Only one group has the name at a time.       *)
@@ -97,7 +113,9 @@ Create(n) ==
     /\ UNCHANGED <<inbox, sent, memory, disks, cluster, promised>>
 
 (* Member n gives its start the number `known'.starts`. It does so by       *)
-(* raising the watermark that counts the starts of the group.               *)
+(* raising the watermark that counts the starts of the group. A start is    *)
+(* one run of the group. So this step records, outside the logs, that n has *)
+(* restarted the group.                                                     *)
 ClaimStart(n) ==
     /\ n \in group /\ Claim(n, known)
     /\ known' = [known EXCEPT !.starts = replica[n].starts]
@@ -123,8 +141,8 @@ CompareLog(n) ==
     /\ group' = IF phase'[n] = "refused" THEN group \ {n} ELSE group
     /\ UNCHANGED <<inbox, sent, memory, disks, cluster, promised>>
 
-(* Member n may begin to write its log. It has created the group, or an     *)
-(* older member has logged a view that contains n.                          *)
+(* True if member n may begin to write its log. Either n has created the    *)
+(* group, or another member has logged a view that contains n.              *)
 IsIntroduced(n) == replica[n].nodes = <<n>> \/ HaveLogged(n) \ {n} # {}
 
 (* Member n begins to serve.                                                *)
@@ -134,9 +152,10 @@ Serve(n) == IsIntroduced(n) /\ Admit(n) /\ UNCHANGED <<ordering, memory, disks, 
 (* Faults                                                                   *)
 (****************************************************************************)
 
-(* The member at node n ends, and its write in flight is lost. The next     *)
-(* member at that node opens the log, and finds the updates `version` in    *)
-(* it, described by `mark`.                                                 *)
+(* The common part of all steps that end the member at node n, such as a    *)
+(* crash. A write in flight is lost. The next member at node n opens the    *)
+(* log, and finds the sequence of updates `version` in it. `mark` says how  *)
+(* far that log goes.                                                       *)
 Reopen(n, mark, version) ==
     /\ Open(n, mark) /\ Set(stored, n, version) /\ Load(n, <<>>)
     /\ group' = group \ {n} /\ Set(inbox, n, <<>>) /\ relisting' = relisting \ {n}
@@ -161,15 +180,20 @@ CopyLog(n) ==
     /\ UNCHANGED <<members, ordering, memory, stored, lost, rolledBack, cluster, promised>>
 
 (* The log of node n goes back to the copy that an operator has made, with  *)
-(* the updates `backup.version` (may visibly lack its end: `short`).        *)
+(* the updates `backup.version` (may visibly lack its end: `short`). In     *)
+(* other words, an operator overwrites the log with an earlier backup of    *)
+(* it. `short` is true if the next member can see that the end of the log   *)
+(* is missing.                                                              *)
 PutBack(n, short) ==
     /\ backup.node = n /\ Reopen(n, [backup.mark EXCEPT !.short = short], backup.version)
     /\ lost' = lost \cup {n} /\ rolledBack' = IF short THEN rolledBack \ {n} ELSE rolledBack \cup {n}
     /\ UNCHANGED <<known, forcing>>
 
-(* The possible values of the watermarks at nodes that have missed later    *)
-(* raises. It is enough to try the views of the logs, because a watermark   *)
-(* matters only by how it compares with those.                              *)
+(* The stale values that the watermarks may have at nodes that have missed  *)
+(* some raises, and also their current value. The faults and forced quorums *)
+(* that set the watermarks back choose from this set. It is enough to try   *)
+(* the views in which the logs end, because a watermark matters only by how *)
+(* it compares with those views.                                            *)
 EarlierWatermarks ==
     LET views == {v \in {NoPosition, known.view} \cup {PositionOf(log[n]) : n \in Node} : ~ Before(known.view, v)}
     IN  {[known EXCEPT !.view = v, !.starts = s] : <<v, s>> \in {x \in views \X (0..known.starts) : x[1][1] <= x[2]}}
@@ -207,8 +231,8 @@ ForceQuorum(Q, w) ==
     /\ list' = [list EXCEPT !.learners = @ \cup (Voters \ Q), !.era = Clock, !.version = @ + 1]
     /\ known' = w /\ forcedFrom' = Clock
 
-(* An operator restores the copy at node n, in a cluster that is down. The  *)
-(* log that n had is lost.                                                  *)
+(* An operator restores the backup at node n, in a cluster that is down.    *)
+(* The backup replaces the log of n, and the restore orders a new era.      *)
 Restore(n) ==
     /\ backup # NoBackup /\ \A m \in Node : phase[m] = "waiting"
     /\ \E mark \in {Restored(backup.mark, known, 0)} :
@@ -222,8 +246,10 @@ Restore(n) ==
 (* The operator replaces a host                                             *)
 (****************************************************************************)
 
-(* What a node hears about the copies of the service's data, if the nodes   *)
-(* `up` are running. DurabilityDecisions explains the fields.               *)
+(* A record that says which nodes have the data of the service, as a node   *)
+(* sees it while the nodes `up` are running. A node uses it to decide       *)
+(* whether a node may be removed or become a voter. DurabilityDecisions     *)
+(* explains the fields.                                                     *)
 CopiesAmong(up) ==
     [logged  |-> known.view # NoPosition, states |-> group,
      latest  |-> {n \in up : Reaches(log[n], known)},
@@ -234,7 +260,8 @@ ChangeList(next) ==
     /\ list' = [next EXCEPT !.version = @ + 1] /\ relisting' = {n \in Node : phase[n] = "serving"}
     /\ UNCHANGED <<ordering, memory, stored, backup, rolledBack, known, answers, history, forcing>>
 
-(* Some member has yet to install a view without node n.                    *)
+(* True if node n is still in the current view of some member of the group, *)
+(* or in a view that such a member has yet to install.                      *)
 IsInSomeView(n) ==
     \E m \in group : \/ n \in NodesIn(replica[m])
                      \/ \E event \in Elements(inbox[m]) : event.kind = "view" /\ n \in Elements(event.nodes)
@@ -258,34 +285,37 @@ Unlist(n) ==
     /\ n \in list.listed /\ Voters # {n} /\ served' = served \ {n}
     /\ ChangeList([list EXCEPT !.listed = @ \ {n}, !.learners = @ \ {n}])
 
-(* The members whose logs reach the watermark.                              *)
+(* The members of the group that have the latest log. Such a log goes at    *)
+(* least as far as the view that the watermark names.                       *)
 UpToDate == {n \in group : Reaches(log[n], known)}
 
-(* The nodes in the list l that count in the service's quorums, as member m *)
-(* reports them. They include a founder that has yet to write its first     *)
-(* log, which the `holders` of CopiesAmong do not.                          *)
+(* The nodes that count in the service's quorums according to member m, if  *)
+(* l is the cluster's list of nodes. They include an initial node of the    *)
+(* cluster that has yet to write its first log. The field `holders` of      *)
+(* CopiesAmong, in contrast, has only nodes with a log.                     *)
 ServiceNodes(m, l) == Counted(replica[m], l)
 
-(* More than half of the service's nodes have the latest log. Exactly half  *)
-(* would not be enough. Suppose that nodes 1 and 2 confirm updates while    *)
-(* the member at 3 is down, and that 2 is then removed. The updates are now *)
-(* on only one disk.                                                        *)
+(* True if more than half of the service's `nodes` are in `latest`, the set *)
+(* of nodes with the latest log. Exactly half would not be enough. Suppose  *)
+(* that nodes 1 and 2 confirm updates while the member at 3 is down, and    *)
+(* that 2 is then removed. The updates are now on only one disk.            *)
 HasEnoughCopies(latest, nodes) == IsMajority(latest, nodes)
 
 Vouching(l) == {m \in UpToDate \cap l.listed : HasEnoughCopies(UpToDate, ServiceNodes(m, l))}
 
-(* With the list l, the operator is warned to keep the data directories of  *)
-(* the removed nodes, because too few remaining nodes have the latest log.  *)
-(* The warning is printed at the removal, and whenever the operator lists   *)
-(* the nodes.                                                               *)
+(* True if the operator is warned to keep the data directories of removed   *)
+(* nodes, because too few remaining nodes have the latest log. l is the     *)
+(* cluster's list of nodes. The warning is printed at the removal, and      *)
+(* whenever the operator lists the nodes.                                   *)
 MustKeep(l) == Vouching(l) = {}
 
-(* The nodes on whose disks the latest confirmed version relies, after the  *)
-(* running node n has agreed to its own removal. If n had the latest log,   *)
-(* they include the nodes that n has counted in its check. But that check   *)
-(* overlooks a founder that has no log yet. In that case the version still  *)
-(* relies on the disk of n, provided that the operator is warned to keep    *)
-(* that disk.                                                               *)
+(* The nodes on whose disks the confirmed updates rely after the running    *)
+(* node n is removed. Before its removal, n checks that enough other nodes  *)
+(* have the data, and `copies` is what n found (see CopiesAmong). If n had  *)
+(* the latest log, the result includes the nodes that n counted. But the    *)
+(* check overlooks an initial node of the cluster that has no log yet. In   *)
+(* that case the updates still rely on the disk of n, provided that the     *)
+(* operator is warned to keep that disk.                                    *)
 HoldersWithout(n, copies) ==
     LET counted   == IF copies.holders \subseteq {n} THEN copies.latest ELSE copies.holders
         staying   == holders \cap served \cap Voters
@@ -297,8 +327,9 @@ HoldersWithout(n, copies) ==
                       ELSE IF MustKeep(next) THEN holders
                       ELSE (staying \cup ServiceNodes(Least(Vouching(next)), next)) \ {n}
 
-(* The running node n is removed from the list. NodeRemoval shows that its  *)
-(* check still holds when the list changes.                                 *)
+(* The running node n is removed from the list. First n checks that enough  *)
+(* other nodes have the service's data. NodeRemoval shows that the result   *)
+(* of this check is still true when the cluster's list of nodes changes.    *)
 RemoveNode(n) ==
     \E copies \in {CopiesAmong(list.listed)} :
         /\ Remove(n, n, copies) /\ Unlist(n)
@@ -314,10 +345,12 @@ RemoveDownNode(n) ==
 (* Assumptions                                                              *)
 (****************************************************************************)
 
-(* We assume that the group does not restart from an older copy of a log    *)
-(* that ends in the watermark's own view. A watermark counts views and not  *)
-(* updates, so it cannot show what such a copy lacks. The exception is a    *)
-(* restart at which another member of that view is present with its log.    *)
+(* An assumption of the guarantees: the group does not restart from a log   *)
+(* that was secretly replaced by a backup from the view that the watermark  *)
+(* names. A watermark counts views and not updates, so it cannot show that  *)
+(* such a backup lacks updates. The restart is allowed if another member of *)
+(* the same view is present with its log, since the two logs are then       *)
+(* compared.                                                                *)
 NoHiddenRollback == \A n \in rolledBack : phase[n] = "restarting" => PositionOf(log[n]) # known.view
 
 (* We assume that if the watermarks are lost altogether, the log of some    *)
@@ -325,16 +358,17 @@ NoHiddenRollback == \A n \in rolledBack : phase[n] = "restarting" => PositionOf(
 SomethingLeft ==
     known.starts = 0 /\ Latest # <<>> => \E n \in Voters : Shorter([starts |-> 1, view |-> 1, updates |-> 0], log[n])
 
-(* We assume that the logs are reliable while the watermarks are lost or    *)
-(* may be stale. No log is then an older copy, or from before the last era. *)
-(* This is not required while an operator is giving up data.                *)
+(* An assumption of the guarantees: the logs are reliable whenever the      *)
+(* watermarks are lost or may be stale. Reliable means that no log was      *)
+(* secretly replaced by a backup, and that no log is from before the last   *)
+(* era. This is not required while an operator is giving up data.           *)
 LogsCanVouch ==
     ~ IsTrusted(known) /\ ~ IsForced =>
         /\ Latest # <<>> => rolledBack = {}
         /\ \A n \in Node : log[n].starts = 0 \/ log[n].starts >= forcedFrom
 
-(* We assume that before an operator forces a new era, the members that are *)
-(* not meant to continue have ended.                                        *)
+(* An assumption of the guarantees: while an operator forces a new era, no  *)
+(* member of an earlier era is still running outside the group.             *)
 EvictedHaveEnded ==
     IsForced => \A n \in Node \ group : phase[n] \in {"waiting", "refused"} \/ replica[n].starts >= forcedFrom
 
@@ -402,8 +436,8 @@ Operating(n) ==
     \/ AddNode(n) \/ PromoteNode(n) \/ RemoveNode(n) \/ RemoveDownNode(n) \/ Restore(n)
     \/ \E Q \in SUBSET Node : ForceRecovery(n, Q)
 
-(* All steps except the multicast of an update. Reads combines that         *)
-(* multicast with a client's call.                                          *)
+(* Any step of the service, except the multicast of an update. That step is *)
+(* left out so that the module Reads can combine it with a client's call.   *)
 ServiceStep ==
     \/ \E n \in Node : Entering(n) \/ Working(n) \/ Failing(n) \/ Operating(n)
     \/ \E Q \in SUBSET Node : Shrink(Q)

@@ -18,6 +18,12 @@
 (* multicasts, and names its view. An update is confirmed when all members  *)
 (* of a view have answered it.                                              *)
 (*                                                                          *)
+(* A version is a sequence of updates. A mark says how far a log or replica *)
+(* goes. The watermark, stored outside the logs, is the latest view in      *)
+(* which an update may have been acknowledged. A view is covered once the   *)
+(* watermark has reached it. A start is one run of the group, from its      *)
+(* creation until all its members have failed.                              *)
+(*                                                                          *)
 (* Part of: Recovery.                                                       *)
 (* Needs: GroupService; Abcast, in which even an excluded site keeps to the *)
 (* one order, because only a flush changes a final number.                  *)
@@ -77,8 +83,9 @@ NewEra(era)                == [kind |-> "era", era |-> era]
 
 ToGroup(event) == [n \in Node |-> IF n \in group THEN Append(inbox[n], event) ELSE inbox[n]]
 
-(* The last view that is agreed for member n, whether it has installed it   *)
-(* or not.                                                                  *)
+(* The latest view that has been agreed for member n. It is the last view   *)
+(* in the queue of events that n has yet to handle, or else the current     *)
+(* view of n.                                                               *)
 AgreedView(n) ==
     LET places == {i \in DOMAIN inbox[n] : inbox[n][i].kind = "view"}
         last   == IF places = {} THEN replica[n] ELSE inbox[n][Greatest(places)]
@@ -91,8 +98,9 @@ Incoming(n) ==
             IF i = 0 THEN data[n] ELSE after[i - 1] \o (IF inbox[n][i].kind = "updates" THEN inbox[n][i].ids ELSE <<>>)
     IN  after[Len(inbox[n])]
 
-(* The updates at the end of the inbox of member n that no member in Q has  *)
-(* applied yet. A flush may drop or reorder them.                           *)
+(* The updates that a flush by the surviving members Q may still drop or    *)
+(* reorder, because no member in Q has applied them. The result is the end  *)
+(* of the inbox of member n, which is its queue of unhandled events.        *)
 Unsettled(n, Q) ==
     LET IsOpen(m, k) == k <= Len(inbox[m]) /\ \A i \in (Len(inbox[m]) - k + 1)..Len(inbox[m]) : inbox[m][i].kind = "updates"
         count        == Greatest({k \in 0..Len(inbox[n]) : \A m \in Q : IsOpen(m, k)})
@@ -103,7 +111,8 @@ RECURSIVE Selections(_)
 Selections(S) == {<<>>} \cup UNION {{<<x>> \o rest : rest \in Selections(S \ {x})} : x \in S}
 
 (* The members Q flush their view, and get the next one. The others keep    *)
-(* their inboxes.                                                           *)
+(* their inboxes. An inbox is a member's queue of unhandled events. The     *)
+(* flush may drop or reorder the updates that no member in Q has applied.   *)
 Flush(Q) ==
     /\ group' = Q /\ UNCHANGED sent
     /\ IF Q = {} THEN UNCHANGED inbox
@@ -174,24 +183,29 @@ StartRaise(n) ==
     /\ Raise(n, list, HaveLogged(n))
     /\ UNCHANGED <<ordering, memory, disks, cluster, promised>>
 
-(* Member n can complete its raise of the watermark. Its site must not be   *)
-(* excluded (see Watermarks), and its node must not be in the course of     *)
-(* removal (see NodeRemoval). It must also know the latest list of nodes,   *)
-(* because a new list reaches a member before the answer to a later raise.  *)
+(* True if member n can finish raising the watermark to its view. Its site  *)
+(* must not be excluded (see Watermarks), and its node must not be in the   *)
+(* course of removal (see NodeRemoval). Member n must also know the         *)
+(* cluster's latest list of nodes, because a change of the list reaches a   *)
+(* member before the answer to a later raise.                               *)
 MayFinishRaise(n) == n \in group /\ n \in list.listed /\ n \notin relisting
 
-(* The version with which a forced era begins: the longest version in       *)
-(* `remaining` that is a prefix of the given one. The later updates have    *)
-(* yet to be confirmed. If no such version exists, the protocol has a bug,  *)
-(* and the result is no step of Store.                                      *)
+(* The sequence of updates with which a forced era begins, if its first     *)
+(* member has the updates `version`. The variable `remaining` has the       *)
+(* sequences with which the era may begin, and the result is the longest of *)
+(* them that is a prefix of `version`. The rest of `version` has yet to be  *)
+(* confirmed. If there is no such prefix, the protocol has a bug, and the   *)
+(* refinement of Store fails.                                               *)
 Origin(version) ==
     LET lengths == {Len(v) : v \in {w \in remaining : IsPrefix(w, version)}}
     IN  IF lengths = {} THEN version ELSE Prefix(version, Greatest(lengths))
 
-(* Records on whose disks the latest confirmed version relies, now that the *)
-(* watermark has reached the view of this mark. These are the listed voters *)
-(* that have had a member. If an operator has ordered a new era, it begins  *)
-(* in this step.                                                            *)
+(* Records on whose disks the confirmed updates rely, when the watermark    *)
+(* reaches a new view. These are the cluster's voters that have had a       *)
+(* member in this era. `mark` describes the replica of the member that has  *)
+(* raised the watermark, and `version` has the updates with which its view  *)
+(* began. If an operator has ordered a new era, the era begins in this      *)
+(* step.                                                                    *)
 Rely(mark, version) ==
     \E begins \in {IsForced /\ mark.starts >= forcedFrom} :
         /\ served' = (IF begins THEN {} ELSE served) \cup (NodesIn(mark) \cap list.listed)
@@ -212,43 +226,49 @@ FinishRaise(n) ==
 (* Answering                                                                *)
 (****************************************************************************)
 
-(* Member n may send an answer that names its current view. It must not if  *)
-(* it has already applied updates from the flush that ends this view. Its   *)
-(* answers would then count together with those of an excluded member,      *)
-(* which may have the updates in another order.                             *)
+(* True if member n may still answer updates under the number of its        *)
+(* current view. It must not once it has applied updates from the flush     *)
+(* that ends this view. Such answers would count together with those of an  *)
+(* excluded member, which may have the updates in another order.            *)
 NamesItsView(n) == inbox[n] # <<>> /\ Head(inbox[n]).kind = "view" => ~ Head(inbox[n]).late
 
 AnswerOf(n, k) ==
     [from |-> n, view |-> PositionOf(replica[n]), nodes |-> NodesIn(replica[n]),
      version |-> Prefix(data[n], k), inherited |-> inherited[n]]
 
-(* Each member of the view of answer a has sent an answer in that view      *)
-(* whose updates satisfy Has. `all` is the set of answers so far.           *)
+(* True if every member of a view has sent a suitable answer in that view.  *)
+(* The view is the one named in the answer a, and `all` is the set of       *)
+(* answers sent so far. Each answer carries the sequence of updates that    *)
+(* its sender has logged, and is suitable if the predicate Has is true of   *)
+(* this sequence.                                                           *)
 AllAnswered(all, a, Has(_)) == \A m \in a.nodes : \E b \in all : b.from = m /\ b.view = a.view /\ Has(b.version)
 
-(* The sequence of updates that the answer a confirms, together with the    *)
-(* answers in `all`. These are the updates that all members of its view     *)
-(* have answered. They include at least the updates from before that view,  *)
-(* because all members logged those before the watermark was raised to the  *)
-(* view.                                                                    *)
+(* The sequence of updates that is confirmed once the answer a has been     *)
+(* sent. `all` is the set of answers so far. The result has the updates     *)
+(* that all members have answered in the view that a names. It has at least *)
+(* the updates from earlier views, because all members logged those before  *)
+(* the watermark was raised to the view of a.                               *)
 Confirmed(all, a) ==
     LET IsCommon(k) == AllAnswered(all, a, LAMBDA version : IsPrefix(Prefix(a.version, k), version))
     IN  Prefix(a.version, Greatest({a.inherited} \cup {k \in (a.inherited + 1)..Len(a.version) : IsCommon(k)}))
 
-(* The history after this version has been confirmed. In the last case, the *)
-(* version conflicts with the history. That would be a bug of the protocol, *)
-(* and is no step of Store.                                                 *)
+(* The new value of `history`, the list of all confirmed sequences of       *)
+(* updates, once the sequence `version` is confirmed. Each newly confirmed  *)
+(* update adds one entry. If `version` conflicts with what was confirmed    *)
+(* before, the protocol has a bug. It is then appended as it is, so that    *)
+(* the refinement of Store fails.                                           *)
 Extended(version) ==
     CASE IsPrefix(version, Latest) -> history
       [] IsPrefix(Latest, version) -> history \o [k \in 1..(Len(version) - Len(Latest)) |-> Prefix(version, Len(Latest) + k)]
       [] OTHER                     -> Append(history, version)
 
-(* Member n answers its first k updates. In the code, a member may send the *)
-(* answer after it has installed the next view. If the watermark had        *)
-(* reached the earlier view, that is the same as installing the next view   *)
-(* later. Otherwise the member waits until the watermark reaches a later    *)
-(* view, and then answers the updates as part of the state with which that  *)
-(* view began.                                                              *)
+(* Member n answers its first k updates. The answer says that n has logged  *)
+(* these updates, and names the current view of n. The code may also answer *)
+(* late, after it has installed the next view, but that needs no step of    *)
+(* its own. If the watermark had reached the old view, a late answer is the *)
+(* same as installing the next view later. Otherwise the member waits until *)
+(* the watermark reaches a newer view, and answers the updates as part of   *)
+(* that view's initial state.                                               *)
 Answer(n, k) ==
     /\ k \in inherited[n]..Len(data[n]) /\ NamesItsView(n)
     /\ Acknowledge(n, replica[n].starts, replica[n].view, k)

@@ -49,36 +49,41 @@ Returned     == {c \in DOMAIN calls : calls[c].hasReturned}
 (* Decisions                                                                *)
 (****************************************************************************)
 
-(* Member m had not been excluded when the call began. A lease proves that  *)
-(* with the help of clocks. A view check or a multicast proves it without   *)
-(* clocks.                                                                  *)
+(* Both predicates are true if member m had not been excluded when `call`   *)
+(* began, so that its replica is not stale. They differ in how the code     *)
+(* finds out. A lease (HasLease) relies on clocks. A view check or a        *)
+(* multicast (PassesCheck) does not.                                        *)
 HasLease(m, call)    == m \notin call.excluded
 PassesCheck(m, call) == m \notin call.excluded
 
-(* The replica of m has all that the caller has sent before.                *)
+(* True if member m has applied every update that the caller of `call` had  *)
+(* sent earlier without waiting for it (the calls of the kind "send").      *)
 IsDrained(m, call) == call.sent \subseteq UpdatesIn(applied[m])
 
-(* Member m may read its replica for this call. Except for a local read,    *)
-(* the replica must have the caller's earlier updates. A plain read at the  *)
-(* caller needs a lease, and a read at another member needs a view check.   *)
-(* In the code, a linearizable read takes a lease too, but must not rely on *)
-(* it.                                                                      *)
+(* True if member m may read its replica to serve `call`. A local read only *)
+(* has to be at the caller. For any other read, the replica must have the   *)
+(* caller's earlier updates. A plain read at the caller also needs a lease, *)
+(* and a read at another member needs a view check, to show that m was not  *)
+(* excluded. In the code, a linearizable read takes a lease too, but must   *)
+(* not rely on it.                                                          *)
 MayRead(m, call) ==
     IF call.kind = "local" THEN m = call.by
     ELSE /\ IsDrained(m, call)
          /\ IF m = call.by THEN call.kind = "plain" => HasLease(m, call) ELSE PassesCheck(m, call)
 
-(* All members have version k. A caller learns this from the replies to its *)
-(* update, or to a barrier. The fact stays true, so a member may remember   *)
-(* it.                                                                      *)
+(* True if every member has applied at least k updates. A caller learns     *)
+(* this from the replies to its update, or to a barrier. The fact stays     *)
+(* true, so a member may remember it.                                       *)
 IsEverywhere(k) == \A m \in view : applied[m] >= k
 
-(* This call returns only when all members have the version that it shows.  *)
+(* True if `call` may return only when all members have applied the updates *)
+(* that its result reflects. This holds for updates and linearizable reads. *)
 (* A linearizable read waits even if it raises an exception, because a      *)
 (* KeyError can reveal a deletion.                                          *)
 WaitsForAll(call) == call.kind \in {"update", "linearizable"}
 
-(* A joiner gets all updates that come before its first view.               *)
+(* The number of updates in the state that a joiner gets. These are all     *)
+(* updates that come before its first view.                                 *)
 StateAtJoin == Len(order)
 
 (****************************************************************************)
@@ -166,7 +171,8 @@ CallOrderInv ==
         /\ calls[order[k]].sent \subseteq UpdatesIn(k - 1)
 
 (* The Call Ends. When no work is left, each call of a member has returned, *)
-(* and all members have each write.                                         *)
+(* and all members have each write. Work means the steps that apply an      *)
+(* update, read a replica or return from a call.                            *)
 CallEndsInv ==
     ~ ENABLED <<Work>>_vars =>
         \A c \in DOMAIN calls :

@@ -57,27 +57,33 @@ Body(entry, value) == [entry |-> entry, value |-> value]
 (* Decisions                                                                *)
 (****************************************************************************)
 
-(* The primitive with which a request to this entry is sent. An "update" is *)
-(* a write to a logged Map of the same service, and is a plain ABCAST. The  *)
-(* requests of transactions are uniform.                                    *)
+(* The kind of multicast with which a request is sent. `entry` names the    *)
+(* request: "update", "lock", "commit" or "end". An "update" is a write to  *)
+(* a logged Map of the same service, and is a plain ABCAST. The other three *)
+(* belong to transactions, and are uniform ABCASTs.                         *)
 KindOf(entry) == IF entry = "update" THEN "abcast" ELSE "uniform"
 
 IsGranted(p) == LockOf(p) \in table[p][1]
 
 ValueAt(p) == IF written[p] = <<>> THEN <<>> ELSE written[p][Len(written[p])]
 
-(* All members of the view of p have answered the commit of p. Each answer  *)
-(* names the last view that its sender knows. So p gets no answer from a    *)
-(* member that already knows of a view without p.                           *)
+(* True if every member in the view of p has applied and answered the       *)
+(* commit of p's transaction. Each answer names the latest view that its    *)
+(* sender knows, and p accepts only answers that name its own view. So p    *)
+(* gets no answer from a member that already knows that p is excluded.      *)
 IsAnswered(p) ==
     \A q \in Members(CurrentView(p)) :
         known[q] = current[p] /\ Append(found[p], p) \in Range(written[q])
 
-(* The table t when only the transactions of the members P remain.          *)
+(* The lock table t after all locks and requests are removed except those   *)
+(* of the members in the set P. Waiting requests are then granted where     *)
+(* possible.                                                                *)
 Kept(t, P) ==
     Locks!Settled({x \in t[1] : x.of[1] \in P}, SelectSeq(t[2], LAMBDA x : x.of[1] \in P))
 
-(* The table t after a request of member q to this entry.                   *)
+(* The lock table t after it has served a request of member q. If `entry`   *)
+(* is "lock", q asks for the lock. If it is "end", q releases the lock.     *)
+(* Other requests leave the table as it is.                                 *)
 Served(t, q, entry) ==
     CASE entry = "lock" -> Locks!Settled(t[1], Append(t[2], LockOf(q)))
       [] entry = "end"  -> Kept(t, Process \ {q})

@@ -63,10 +63,11 @@ Accepts(p)      == tool[p] = "enabled"
 AreEnough(S)    == Cardinality(S) >= Quorum
 Retained        == log.updates
 
-(* The tool is enabled after a restart. That is so if the log says that it  *)
-(* is enabled. A new tool is also enabled if enough members are waiting for *)
-(* the restart (in the lobby), and all of them have said that they have the *)
-(* tool.                                                                    *)
+(* True if the tool is enabled right after a restart of the service.        *)
+(* `lobby` is the set of members that wait for the restart, and `said` has  *)
+(* the members that have reported that they have the tool. The tool is      *)
+(* enabled if the log says so. It is also enabled if the waiting members    *)
+(* are enough for an update, and all of them have reported the tool.        *)
 StartsEnabled(lobby, said) == log.enabled \/ (AreEnough(lobby) /\ lobby \subseteq said)
 
 (****************************************************************************)
@@ -103,7 +104,7 @@ Propose ==
     /\ UNCHANGED <<view, number, tool, copy, log, upgraded>>
 
 (* The members deliver the GBCAST that was sent in view n to enable the     *)
-(* tool.                                                                    *)
+(* tool. The GBCAST has an effect only if n is still the current view.      *)
 Enable(n) ==
     /\ n \in proposals
     /\ proposals' = proposals \ {n}

@@ -105,7 +105,9 @@ Attempt(n, withdraws) ==
 (* know what has become of an earlier attempt.                              *)
 Send(n) == Attempt(n, FALSE)
 
-(* The holder withdraws write n, unless that has been applied.              *)
+(* The holder withdraws write n, unless that has been applied. The attempt  *)
+(* only asks for the result of the write. If the members have none, they    *)
+(* record that the write must never take effect.                            *)
 Withdraw(n) == n \in Commits /\ Attempt(n, TRUE)
 
 ResultOf(m) ==
@@ -119,8 +121,9 @@ After(m) ==
                     !.floor   = IF m.floor > @ THEN m.floor ELSE @,
                     !.results = Kept(@ \cup ToRemember(m), m.floor)]
 
-(* The members deliver the attempt m. They apply it, answer it from their   *)
-(* memory, or refuse it.                                                    *)
+(* The members deliver the attempt m. They apply the write if it is new,    *)
+(* and answer with the stored result if they have served it before. They    *)
+(* refuse the write if they may have forgotten its result.                  *)
 Deliver(m) ==
     /\ m \in attempts /\ (IsKnown(m.number) => IsInOrder(m)) /\ attempts' = attempts \ {m}
     /\ applied' = IF IsKnown(m.number) THEN After(m) ELSE applied
@@ -133,9 +136,10 @@ TurnAway(m) ==
     /\ m \in attempts /\ IsKnown(m.number) /\ ~ IsInOrder(m) /\ attempts' = attempts \ {m}
     /\ UNCHANGED <<holder, answers, members>>
 
-(* The holder gets the answer a, and its write returns. Even an answer with *)
-(* a remembered result waits until the state is logged, since the first     *)
-(* attempt may not be in the log yet.                                       *)
+(* The holder gets the answer a, and its write returns. This requires that  *)
+(* the members have logged their state. Even the stored result of an        *)
+(* earlier attempt has to wait for that, since the earlier attempt may not  *)
+(* be in the log yet.                                                       *)
 Return(a) ==
     /\ a \in answers /\ a.number \in Waiting /\ a.result # Refused /\ IsDurable
     /\ outcomes' = [outcomes EXCEPT ![a.number] = a.result] /\ answers' = answers \ {a}
@@ -179,7 +183,9 @@ Restart ==
     /\ applied' = Stored(logged) /\ logged' = applied' /\ answers' = {}
     /\ UNCHANGED <<holder, attempts, forced>>
 
-(* An era begins in which only the first k writes are left.                 *)
+(* An era begins in which only the first k writes are left. The later       *)
+(* writes are lost, as when an operator restores a backup, and the members  *)
+(* forget the session.                                                      *)
 BeginEra(k) ==
     /\ applied' = AfterEra([logged EXCEPT !.writes = SubSeq(@, 1, k)]) /\ logged' = applied'
     /\ forced' = TRUE /\ answers' = {}

@@ -96,17 +96,19 @@ Min(a, b)     == IF a < b THEN a ELSE b
 Earned(n)    == IF n <= Tolerated THEN 0 ELSE Min(2 ^ (n - Tolerated - 1), ProbationMax)
 Probation(s) == Earned(strikes[s])
 
-(* The nodes whose disks are much slower than those of all members. While   *)
-(* some member remembers a slow write of its own, no disk counts as much    *)
-(* slower.                                                                  *)
+(* The nodes whose disks count as much slower than the disks of all current *)
+(* members. Normally these are all nodes with slow disks. But the set is    *)
+(* empty while some member remembers a slow write of its own, since the     *)
+(* members are then not all fast.                                           *)
 Behind == IF wary = {} THEN slow ELSE {}
 
 (* The nodes and members that are out and try to return. A member cannot    *)
 (* return before its node is back in the view.                              *)
 Waiting == {Node(p) : p \in outside} \cup {Member(p) : p \in Holder \ (Members \cup outside)}
 
-(* Member q is not asking for permission to leave. A member that asks may   *)
-(* be about to leave, and so must not vouch for itself.                     *)
+(* True if q is a member, and is not itself asking the others whether it    *)
+(* should leave. A member that asks may be about to leave, and so must not  *)
+(* vouch that it is healthy.                                                *)
 IsSettled(q) == phase[q] = "member"
 
 (* The disk of member q is fast now, and q remembers no slow write. In the  *)
@@ -115,11 +117,12 @@ IsWell(q)    == q \notin slow /\ q \notin wary
 
 MayVouch(q)  == IsSettled(q) /\ IsWell(q)
 
-(* A node or member that is out is needed at once, unless a majority of the *)
-(* nodes have members that do not lag. While a member lags, no disk counts  *)
-(* as much slower (see Behind), so any node may return. The code            *)
-(* distinguishes more speeds: a disk that is much slower even than the      *)
-(* lagging member's does not replace it.                                    *)
+(* True if the service needs node p or its member back at once, without a   *)
+(* probation. That is so unless a majority of the nodes have members whose  *)
+(* writes do not lag. The result does not depend on p, because disks are    *)
+(* only slow or fast here, and a slow disk is no worse than that of a       *)
+(* lagging member. The code distinguishes more speeds, and does not replace *)
+(* a lagging member with one whose disk is much slower still.               *)
 IsNeeded(p)  == ~ IsMajority(Members \ lagging)
 MayReturn(s) == IsNeeded(s[1]) \/ (s[1] \notin Behind /\ well[s] >= Probation(s))
 
@@ -131,8 +134,9 @@ SicknessInit ==
     /\ vouchers = [p \in Holder |-> {}] /\ outside = {}
     /\ strikes = [s \in Subject |-> 0] /\ named = {} /\ well = strikes
 
-(* A node or member whose disk is much slower than the members' after this  *)
-(* step has to begin its wait for a return (its probation) again.           *)
+(* Part of other steps: it restarts the probation of each node or member    *)
+(* whose disk is now much slower than the disks of the current members. The *)
+(* probation is the time for which a disk must be well before a return.     *)
 Relapse == well' = [s \in Subject |-> IF s[1] \in Behind' THEN 0 ELSE well[s]]
 
 (* The disks of the nodes S are slow from now on, and all others fast.      *)
@@ -145,8 +149,10 @@ Notice ==
     /\ wary' = wary \cup (Members \cap slow)
     /\ UNCHANGED <<disks, phase, vouchers, absences>>
 
-(* The slow writes are too few to count as a lag. The members with slow     *)
-(* disks still remember these writes.                                       *)
+(* The slow writes are too few to count as a lag. So in this step an update *)
+(* is written, and each member with a slow disk notices a slow write and    *)
+(* remembers it. But no member begins to lag, which would let it ask to     *)
+(* leave.                                                                   *)
 Hiccup == Notice /\ UNCHANGED lagging
 
 (* The writes of member p have been slow for a while.                       *)
@@ -160,10 +166,12 @@ CatchUp(p) ==
 
 IsCalm == lagging = {} /\ \A q \in Holder : phase[q] # "asking"
 
-(* Member p forgets its slow writes. A member remembers them for longer     *)
-(* than any write or question from the same slow period can last. If the    *)
-(* disks have always been slow together, no other period can overlap, so    *)
-(* nobody is still lagging or asking.                                       *)
+(* Member p forgets its slow writes. A member remembers a slow write for    *)
+(* longer than any write or request to vouch from the same slow period can  *)
+(* last. So if all disks have always been slow together, and no process has *)
+(* crashed, the step waits until no member lags or asks to leave. In other  *)
+(* runs, the slow periods of different disks may overlap, and the step does *)
+(* not wait.                                                                *)
 Forget(p) ==
     /\ p \in wary \ lagging /\ (wereAlike => IsCalm) /\ wary' = wary \ {p}
     /\ UNCHANGED <<disks, outside, phase, lagging, vouchers, record>> /\ Relapse
@@ -180,15 +188,19 @@ Vouch(q, p) ==
     /\ vouchers' = [vouchers EXCEPT ![p] = @ \cup {q}]
     /\ UNCHANGED <<disks, phase, writes, absences>>
 
-(* A departure of the node or member s is added to its record. A few        *)
-(* crashes are tolerated. But an announced departure shows a slow disk, so  *)
-(* it always leads to a wait before the return.                             *)
+(* Counts one more departure of s, which is a node or a member.             *)
+(* `isAnnounced` is true if s leaves because of a slow disk, and false if   *)
+(* it has crashed. The first few crashes are tolerated, and s may return at *)
+(* once. An announced departure raises the count above the tolerated        *)
+(* number, so s always has to wait before it returns.                       *)
 Strike(s, isAnnounced) ==
     LET count == IF isAnnounced /\ strikes[s] < Tolerated THEN Tolerated + 1 ELSE strikes[s] + 1
     IN  /\ strikes' = [strikes EXCEPT ![s] = Min(count, StrikesMax)]
         /\ named' = IF count > Tolerated THEN named \cup {s} ELSE named
 
-(* Member p departs, and its process forgets what it knew.                  *)
+(* Member p departs, and its process forgets what it knew. `how` is "left", *)
+(* "hung" or "crashed". The process forgets its slow writes and who has     *)
+(* vouched to it, and the departure counts as a strike.                     *)
 Depart(p, how) ==
     /\ phase' = [phase EXCEPT ![p] = how] /\ vouchers' = [vouchers EXCEPT ![p] = {}]
     /\ lagging' = lagging \ {p} /\ wary' = wary \ {p}
@@ -217,15 +229,17 @@ Stay(p) ==
 (* The process at node p crashes, and starts again.                         *)
 Crash(p) == p \in Members /\ Depart(p, "crashed") /\ wereAlike' = FALSE
 
-(* Node p blocks while it stores a vote, and so drops out of the view. If   *)
-(* the node had a member, that member has already crashed.                  *)
+(* Node p blocks while it stores a vote, and so drops out of the view. A    *)
+(* node stores its votes on views on its disk, which is slow here. The step *)
+(* requires that the node's member has already departed.                    *)
 Exclude(p) ==
     /\ p \in slow /\ Member(p) \in Waiting /\ outside' = outside \cup {p} /\ Strike(Node(p), TRUE)
     /\ UNCHANGED <<disks, phase, writes, vouchers, well>>
 
-(* Subject s is out, and has been well for another unit of time. Even a     *)
-(* slow disk counts as healthy here, unless it is much slower than those of *)
-(* the members (see Behind).                                                *)
+(* Subject s is out, and has been well for another unit of time. The step   *)
+(* advances the probation of s, the time that must pass before its return.  *)
+(* Even a slow disk counts as well, unless it is much slower than the disks *)
+(* of the current members (see Behind).                                     *)
 Recover(s) ==
     /\ s \in Waiting /\ s[1] \notin Behind /\ well[s] < ProbationMax /\ well' = [well EXCEPT ![s] = @ + 1]
     /\ UNCHANGED <<disks, outside, phase, writes, vouchers, record>>
@@ -290,7 +304,9 @@ ProbationRestartsProp ==
         /\ s[1] \in Behind' => well'[s] = 0]_vars
 
 (* Says Why. A node or member that may not return yet has a slow disk, or a *)
-(* recorded cause that the status shows.                                    *)
+(* recorded cause that the status shows. The status is the report that an   *)
+(* operator sees, so the operator can always find out why a node or member  *)
+(* stays out.                                                               *)
 SaysWhyInv == \A s \in Waiting : MayReturn(s) \/ s[1] \in Behind \/ s \in named
 
 (****************************************************************************)

@@ -72,30 +72,35 @@ Claim(p)    == 2 * log[p] + history[p]
 (* and the reserve.                                                         *)
 Headroom(p) == Size[p] - foreign[p] - Claim(p) - Reserve
 
-(* The disk of member p calls for an alarm. A raised alarm ends only when   *)
-(* there is a margin of free space, since each update would otherwise       *)
-(* switch it on or off.                                                     *)
+(* True if the disk of member p is so full that its alarm should be raised. *)
+(* Once the alarm is raised, this stays true until a further margin of      *)
+(* space is free. Otherwise each update could switch the alarm on or off.   *)
 IsFull(p) == Headroom(p) < IF p \in raised[p] THEN Margin ELSE 0
 
 (* Member p is short of space, and other files take more than half of its   *)
 (* disk.                                                                    *)
 IsCrowded(p) == Headroom(p) < 0 /\ 2 * foreign[p] > Size[p]
 
-(* The other members that have enough room, and at least one reserve more   *)
-(* than member p has.                                                       *)
+(* The members whose disks have clearly more free space than the disk of    *)
+(* member p. Each has enough space to end an alarm, and at least Reserve    *)
+(* units more than p.                                                       *)
 Roomier(p) == {q \in In \ {p} : Headroom(q) >= Margin /\ Headroom(q) - Headroom(p) >= Reserve}
 
-(* The next checkpoint of p, with the data and its history, fits beside the *)
-(* log.                                                                     *)
+(* True if the disk of member p is large enough for both its log and its    *)
+(* next checkpoint. A checkpoint has the data and a history of the recent   *)
+(* changes. Other files on the disk are not counted.                        *)
 CheckpointFits(p) == log[p] + data[p] + history[p] <= Size[p]
 
 Refuses(p, grows) == grows /\ raised[p] # {}
 
-(* The set of raised alarms after member p has reported whether its disk is *)
-(* full. The report counts even if it was sent in an earlier view.          *)
+(* The set of members with a raised alarm after the report `message` of     *)
+(* member p is delivered. `alarms` is the set before the delivery. The      *)
+(* report says whether the disk of p is full, and counts even if it was     *)
+(* sent in an earlier view.                                                 *)
 RaisedAfter(alarms, p, message) == IF message.full THEN alarms \cup {p} ELSE alarms \ {p}
 
-(* The alarms that a joiner gets with the state.                            *)
+(* The set of members whose alarms are raised, according to the oldest      *)
+(* member. A joiner gets this set with the state.                           *)
 Given == raised[view[1]]
 
 (****************************************************************************)
@@ -220,10 +225,11 @@ WritesResumeProp == []<>(Given = {})
 (* The specification                                                        *)
 (****************************************************************************)
 
-(* The reserve is large enough for the update that makes an alarm           *)
-(* necessary, and for the updates in flight until the alarm is delivered.   *)
-(* Each of them takes room in the log, in the next checkpoint and in that   *)
-(* checkpoint's history.                                                    *)
+(* We assume that the free space which a member holds in reserve lasts      *)
+(* until its alarm takes effect. The reserve must hold the update that      *)
+(* makes the alarm necessary, and the updates in flight until the alarm is  *)
+(* delivered. Each update takes room in the log, in the next checkpoint,    *)
+(* and in the history of recent changes that the checkpoint may store.      *)
 ASSUME ReserveSuffices == Reserve >= (2 + History) * (InFlight + 1)
 
 SpaceAlarmNext ==
