@@ -166,10 +166,11 @@ PledgesToOldList(d, offer) == ~ Precedes(offer.list, d.list)
 (* the same or a later generation.                                          *)
 ForgetsPledge(d, offer) == [d EXCEPT !.promised = offer.system.generation, !.proposed = Proposing(d, offer.list)]
 
-(* Planted bug: a node does not store the generation to which it has        *)
-(* pledged itself. The right rule is that the node stores the generation,   *)
-(* so that no site of an older system admits it. With the bug, a system can *)
-(* act although another one has the same or a later generation.             *)
+(* Planted bug: a node does not store the generation of the new system to   *)
+(* which it has pledged itself. The right rule stores it, so that a site of *)
+(* an older system that can get no lease refuses to admit the node. With    *)
+(* the bug, a system can act although another one has the same or a later   *)
+(* generation.                                                              *)
 ForgetsGeneration(d, offer) == [d EXCEPT !.sealed = TRUE, !.proposed = Proposing(d, offer.list)]
 
 (* Planted bug: a node does not store the list to which it has pledged      *)

@@ -45,7 +45,9 @@ EndsWithService(p) == isUp => logged.request # own[p].request
 (* bug, the lock can stay taken after the worker has released it.           *)
 NeedsToken(p) == own[p].token # 0 /\ claim.token = own[p].token
 
-(* Planted bug: a release names only the lock, and not the request. So a    *)
-(* repeated release frees the lock of the next holder.                      *)
+(* Planted bug: a release by worker p frees the lock, whoever holds it. The *)
+(* right rule frees the lock only if it is granted to the request that the  *)
+(* release names. With the bug, a repeated release frees the lock of the    *)
+(* next holder.                                                             *)
 ReleasesAnyClaim(p) == TRUE
 =============================================================================
