@@ -152,16 +152,16 @@ def test_a_run_has_no_more_events_than_the_limit():
     """The first event beyond it fails the run."""
     application, safe = Application(Settings(level="fifo"), protocol.View(1, ("n1", "n2"))), protocol.Safe("m1")
     while len(application.events) < protocol.RUN_EVENTS_MAX:
-        application.told("n1", safe)
+        application.record_output("n1", safe)
     with pytest.raises(protocol.Misbehaviour, match="floods the application"):
-        application.told("n1", safe)
+        application.record_output("n1", safe)
 
 
 @pytest.mark.parametrize(("came_with", "recorded"), [(None, None), ((), []), (("n1",), ["n1"])])
 def test_a_transitional_set_is_recorded_even_if_it_is_empty(came_with, recorded):
     """An empty one claims that no other member has come along, which the checker must see."""
     application = Application(Settings(level="membership"), protocol.View(1, ("n1", "n2")))
-    application.told("n1", protocol.Install(protocol.View(2, ("n1", "n2")), came_with=came_with))
+    application.record_output("n1", protocol.Install(protocol.View(2, ("n1", "n2")), came_with=came_with))
     assert application.events[-1].get("came_with") == recorded
 
 

@@ -315,4 +315,4 @@ def test_a_restart_may_forget_requests_but_not_reorder_them(order, is_allowed):
     application.request("n1", "cbcast")
     with contextlib.nullcontext() if is_allowed else pytest.raises(Misbehaviour, match="was requested earlier"):
         for message in order.split():
-            application.told("n1", MulticastOk(message))
+            application.record_output("n1", MulticastOk(message))
