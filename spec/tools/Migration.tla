@@ -179,7 +179,7 @@ NoOrphanProp == [][NoOrphanStep]_vars
 (* The specification                                                        *)
 (****************************************************************************)
 
-(* Any step, where P is the set of all processes.                           *)
+(* Processes P take any step of this module. P is the set of all processes. *)
 MigrationNext(P) ==
     \/ \E old, new \in P : Announce(old, new) /\ Follow(migrating \cup {new})
     \/ \E c \in successors : c[2] \in Range(view) /\ HandOver(c[1]) /\ Follow(migrating)

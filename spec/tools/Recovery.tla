@@ -141,8 +141,8 @@ CompareLog(n) ==
     /\ group' = IF phase'[n] = "refused" THEN group \ {n} ELSE group
     /\ UNCHANGED <<inbox, sent, memory, disks, cluster, promised>>
 
-(* True if member n may begin to write its log. Either n has created the    *)
-(* group, or another member has logged a view that contains n.              *)
+(* Member n has created the group, or another member has logged a view that *)
+(* contains n. Only then may n begin to write its log.                      *)
 IsIntroduced(n) == replica[n].nodes = <<n>> \/ HaveLogged(n) \ {n} # {}
 
 (* Member n begins to serve.                                                *)

@@ -238,8 +238,8 @@ Exclude(p) ==
 
 (* Subject s is out, and has been well for another unit of time. The step   *)
 (* advances the probation of s, the time that must pass before its return.  *)
-(* Even a slow disk counts as well, unless it is much slower than the disks *)
-(* of the current members (see Behind).                                     *)
+(* Even a slow disk counts as healthy here, unless it is much slower than   *)
+(* the disks of the current members (see Behind).                           *)
 Recover(s) ==
     /\ s \in Waiting /\ s[1] \notin Behind /\ well[s] < ProbationMax /\ well' = [well EXCEPT ![s] = @ + 1]
     /\ UNCHANGED <<disks, outside, phase, writes, vouchers, record>>

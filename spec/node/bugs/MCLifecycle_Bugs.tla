@@ -147,8 +147,8 @@ SameVersion(R, list) == list
 (* Planted bug: if all nodes take part in a bootstrap, the new system's     *)
 (* list does not supersede the lists that were proposed. The right rule is  *)
 (* that a new system's list always gets a greater version than all proposed *)
-(* lists. With the bug, a node can store a list of nodes that is newer than *)
-(* the one in force, and could replace it.                                  *)
+(* lists. With this bug and PledgesToOldList together, a node can store a   *)
+(* list of nodes that is newer than the one in force, and could replace it. *)
 AllStartWithSameVersion(R, list) ==
     IF AreAll(R, list) \/ LaterLists(R, list) = {} THEN list
     ELSE [list EXCEPT !.version = Newest(LaterLists(R, list)).version + 1]
@@ -252,8 +252,8 @@ KeepsTimer(n) == leases
 
 (* Planted bug: a forced quorum begins no new era. The right rule is that   *)
 (* an operator who forces a quorum of the nodes Q begins a new era, which   *)
-(* sets them apart from the evicted nodes. With the bug, two systems can    *)
-(* act at once (a split brain).                                             *)
+(* sets them apart from the evicted nodes. With the bug, two systems of the *)
+(* same era can act at once (a split brain).                                *)
 KeepsEra(list, Q) == Changed(list, list.voters \cap Q, Members(list) \ (list.voters \cap Q), list.others)
 
 (* Planted bug: only the nodes that a forced quorum has evicted drop their  *)

@@ -36,8 +36,7 @@ AsksOneMember(r) == r.heard # {}
 
 (* Planted bug: a member answers the barrier of a reader that is no longer  *)
 (* in its view. The right rule is that member n answers the barrier, which  *)
-(* confirms what the read r has seen, only in the reader's own view. With   *)
-(* the bug, a read can return an update that is later lost.                 *)
+(* confirms what the read r has seen, only in the reader's own view.        *)
 AnswersTheExcluded(n, k, r) == Elements(r.version) \subseteq Elements(Prefix(data[n], k))
 
 (* Planted bug: a linearizable read skips the view check. The right rule is *)

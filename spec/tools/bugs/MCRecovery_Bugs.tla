@@ -32,7 +32,8 @@ RaisesLate(mark, position) == TRUE
 (* Planted bug: the watermark is raised to a view that has fewer than half  *)
 (* of the nodes with a log. The right rule is that only a view with at      *)
 (* least half of those nodes may raise the watermark, and so acknowledge    *)
-(* updates. With the bug, an acknowledged update can be lost.               *)
+(* updates. With the bug, an update can be acknowledged while too few nodes *)
+(* have it.                                                                 *)
 TooFew(mark, nodes) == TRUE
 
 (* Planted bug: a member raises the watermark before all members have       *)
@@ -47,19 +48,21 @@ RaisesEarly(mark, logged) == TRUE
 
 (* Planted bug: a node no longer counts as having a log once its member has *)
 (* failed. The right rule is that the node still counts in the service's    *)
-(* quorums, because its log is still on its disk. With the bug, an          *)
-(* acknowledged update can be lost.                                         *)
+(* quorums, because its log is still on its disk. With the bug, an update   *)
+(* can be acknowledged while too few nodes have it.                         *)
 ForgetsHolders(mark, nodes, listed) == Elements(nodes)
 
 (* Planted bug: after a restart, only the nodes that took part in the       *)
 (* restart count as having a log. The right rule is that absent nodes with  *)
 (* a log still count in the service's quorums, unless an operator has       *)
-(* forced the restart. With the bug, an acknowledged update can be lost.    *)
+(* forced the restart. With the bug, an update can be acknowledged while    *)
+(* too few nodes have it.                                                   *)
 HoldersInLobby(mark, survey) == DOMAIN survey.marks
 
 (* Planted bug: a learner counts in the service's quorums. The right rule   *)
 (* is that a node without a vote, such as a learner, counts only if no      *)
-(* voter has a log. With the bug, an acknowledged update can be lost.       *)
+(* voter has a log. With the bug, an update can be acknowledged while too   *)
+(* few voters have it.                                                      *)
 CountsLearners(mark, nodes) == Possible(nodes) \cap mark.holders
 
 (****************************************************************************)
@@ -167,13 +170,14 @@ RemovesAny(m, copies) == TRUE
 
 (* Planted bug: a node may be removed as long as one other node has the     *)
 (* latest log. The right rule requires enough copies for a quorum. With the *)
-(* bug, an acknowledged update can be lost.                                 *)
+(* bug, a removal can leave the latest log on only one node.                *)
 LeavesOneCopy(m, copies) == copies.latest \cap (copies.listed \ {m}) # {}
 
 (* Planted bug: the operator is not warned to keep a removed node's         *)
 (* directory if one remaining node has the latest log. The right rule is    *)
 (* that the warning lasts until a majority of the remaining nodes have the  *)
-(* latest log. With the bug, an acknowledged update can be lost.            *)
+(* latest log. With the bug, a removal can leave only one copy of the data, *)
+(* and nobody is told.                                                      *)
 SilentWithOneCopy(latest, nodes) == latest \cap nodes # {}
 
 (* Planted bug: the operator is not warned to keep a removed node's         *)

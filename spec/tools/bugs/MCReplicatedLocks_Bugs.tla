@@ -8,7 +8,8 @@ EXTENDS MCReplicatedLocks
 
 (* Planted bug: the requests of transactions are sent as plain ABCASTs. The *)
 (* right rule sends them as uniform ones, which all surviving members       *)
-(* deliver if any member does. With the bug, an update can be lost. `entry` *)
-(* is the kind of request.                                                  *)
+(* deliver if any member does. With the bug, an excluded member can commit  *)
+(* under a lock that the survivors grant to another member. `entry` is the  *)
+(* kind of request.                                                         *)
 AlwaysPlain(entry) == "abcast"
 =============================================================================

@@ -32,10 +32,10 @@ Joins(n)     == At("join", n) \o Settle
 Reloads(Q)   == Among("restart", Q) \o Settle
 Commit       == Put \o Settle
 
-(* A script (a fixed sequence of steps) in which node n loses its log, and  *)
-(* joins the group again to get the group's state. Other scripts use it to  *)
-(* expose a wrong restart. If the group lacks a confirmed update that the   *)
-(* lost log had, that update is now on too few disks.                       *)
+(* Node n loses its log, and joins the group again to get the group's       *)
+(* state. This is a script (a fixed sequence of steps), which other scripts *)
+(* use to expose a wrong restart. If the group lacks a confirmed update     *)
+(* that the lost log had, that update is now on too few disks.              *)
 Replaces(n) == At("lose", n) \o Joins(n)
 
 Ended(scripts) == {each \o Among("stop", {}) : each \in scripts}

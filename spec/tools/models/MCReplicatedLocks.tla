@@ -24,11 +24,11 @@ all == <<vars, ordering, numbering, locking, line, slow, turn>>
 
 Quintet == <<S, A, B, C, D>>
 
-(* Builds one line of the script, the fixed sequence of calls that this     *)
-(* model plays. In this line, member p makes the call `call`, which is      *)
-(* "update", "ask" (for the lock), or "" for no call. `links` is a set of   *)
-(* pairs <<sender, receiver>> between which no packet arrives until the     *)
-(* next line.                                                               *)
+(* Member p makes the call `call` in the line of the script that this       *)
+(* definition builds. The script is the fixed sequence of calls that this   *)
+(* model plays. `call` is "update", "ask" (for the lock), or "" for no      *)
+(* call. `links` is a set of pairs <<sender, receiver>> between which no    *)
+(* packet arrives until the next line.                                      *)
 Line(p, call, links) == [by |-> p, call |-> call, slow |-> links]
 
 PastA == {S} \X {B, C, D}
