@@ -4,12 +4,12 @@
 (* transition system `lease` of src/vsync/modelcheck/proofs, which proves   *)
 (* that no site holds a lease once a view without it is committed           *)
 (* (Lease!ExclusionInv); for any number of sites and views, any voters,     *)
-(* any length of the lease and any bound on drift, with joins, crashes and  *)
-(* witnesses. It leaves out: requests (a site may grant at any time); the   *)
-(* numbers on the clocks (lemmas of arithmetic say which moments a promise  *)
-(* outlasts); which sites a proposal adds; deferred proposals; the grants   *)
-(* that a logged service needs beyond a majority (VotersMin), and so        *)
-(* RestartInv; a forced quorum.                                             *)
+(* any length of the lease and any whole number as Drift, with joins,       *)
+(* crashes and witnesses. It leaves out: requests (a site may grant at any  *)
+(* time); the numbers on the clocks (lemmas of arithmetic say which         *)
+(* moments a promise outlasts); which sites a proposal adds; deferred       *)
+(* proposals; the grants that a logged service needs beyond a majority      *)
+(* (VotersMin), and so RestartInv; a forced quorum.                         *)
 (****************************************************************************)
 CONSTANTS
     ProcessSort,
