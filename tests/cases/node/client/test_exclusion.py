@@ -42,7 +42,7 @@ async def test_every_call_of_an_excluded_process_raises_excluded(live: Live):
     group, commit = groups["g"], contextlib.AsyncExitStack()
     transaction = await commit.enter_async_context(store.transaction())
     await transaction.put("key", 1)
-    await locks.acquire("lock")
+    await locks.acquire("lock", free_on_failure=True)  # the release of any other permit outlasts the exclusion
     live.cut(1)
     await asyncio.sleep(3)
     live.cuts.clear()
