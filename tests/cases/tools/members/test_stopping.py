@@ -5,6 +5,7 @@ Spec: CoordinatorCohort (Stop, Decline, BeginLeaving, Leave).
 
 import asyncio
 import contextlib
+import math
 from collections import Counter
 from random import Random
 
@@ -429,8 +430,8 @@ async def test_a_long_poll_is_neither_cut_short_by_a_drain_nor_delays_it(live: L
 class Rolling:
     """Under steady load, each of three members is stopped and restarted, and then migrated twice."""
 
-    def __init__(self, nodes: list[vsync.Node], chance: Random) -> None:
-        self.nodes, self.chance = nodes, chance
+    def __init__(self, nodes: list[vsync.Node], chance: Random, in_flight_max: float = math.inf) -> None:
+        self.nodes, self.chance, self.in_flight_max = nodes, chance, in_flight_max
         self.begun, self.ended = Counter(), Counter()
         self.calls, self.is_over = 0, False
         self.tasks = asyncio.TaskGroup()
@@ -467,9 +468,10 @@ class Rolling:
     async def load(self) -> None:
         async with asyncio.TaskGroup() as calls:
             while not self.is_over:
-                client = tools.Client(self.chance.choice(self.nodes), "s")
-                calls.create_task(client.call(self.chance.choice(["print", "pay"]), self.calls))
-                self.calls += 1
+                if self.calls - len(self.ended) < self.in_flight_max:
+                    client = tools.Client(self.chance.choice(self.nodes), "s")
+                    calls.create_task(client.call(self.chance.choice(["print", "pay"]), self.calls))
+                    self.calls += 1
                 await asyncio.sleep(self.chance.uniform(0, 0.04))
 
     async def run(self) -> None:
@@ -508,8 +510,12 @@ def test_a_rolling_stop_and_migration_lose_nothing(seed: int) -> None:
 
 @cluster_test(worlds=("real",))
 async def test_a_rolling_stop_and_migration_lose_nothing_on_real_nodes(live: Live) -> None:
-    """The same, over sockets."""
-    await Rolling(await live.start(), Random(effort.seed())).run()
+    """The same, over sockets.
+
+    The calls in flight are limited. On a busy host, they would otherwise come faster than the members can serve them,
+    and each join would take longer than the one before.
+    """
+    await Rolling(await live.start(), Random(effort.seed()), in_flight_max=6).run()
 
 
 @pytest.mark.parametrize("reads_a_map", [False, True])
