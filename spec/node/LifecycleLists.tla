@@ -54,10 +54,11 @@ MayConfirm(d, e) == e.system = d.system /\ e.lastList = d.list
 
 Confirmed(d, e) == [d EXCEPT !.lastList = d.list, !.marks = @ \cup e.marks]
 
-(* n confirms its list with the record of another node. n has only heard of *)
-(* its newest list of nodes, while the other node, whose record is e, has   *)
-(* installed or confirmed it. n takes over the watermarks in e, and from    *)
-(* now on treats the list as installed.                                     *)
+(* n confirms its list with the record of another node. Node n has heard of *)
+(* a new list of the cluster's nodes, but has not installed that list. e is *)
+(* the stored record of a node that has installed or confirmed the same     *)
+(* list. Node n adds the watermarks in e to its own, and from now on treats *)
+(* the list as installed.                                                   *)
 Confirm(n, e) ==
     /\ MayConfirm(disk[n], e) /\ Precedes(disk[n].lastList, disk[n].list)
     /\ disk' = [disk EXCEPT ![n] = Confirmed(@, e)]

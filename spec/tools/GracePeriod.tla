@@ -142,11 +142,12 @@ BeginLowering ==
     /\ phase' = "lowering" /\ planned' = NextMark(TicksInUse)
     /\ UNCHANGED <<mark, wait, holder, workers>>
 
-(* The planned watermark reaches the nodes. The members have earlier agreed *)
-(* on a watermark with a new generation and a shorter timeout, which the    *)
-(* variable `planned` holds. It now replaces the shared watermark, unless   *)
-(* the shared one is already greater. This may happen long after a crash,   *)
-(* when the only node that has stored the planned value comes back.         *)
+(* The planned watermark reaches the nodes. The variable `planned` holds a  *)
+(* watermark with a new generation and a shorter timeout, on which the      *)
+(* members have agreed. In this step it replaces the shared watermark,      *)
+(* unless the shared one is already greater. The step may come late: the    *)
+(* only node that has stored the planned watermark may crash, and come back *)
+(* much later.                                                              *)
 Spread ==
     /\ planned # NoMark /\ planned' = NoMark
     /\ mark' = (IF IsBelow(mark, planned) THEN planned ELSE mark)

@@ -274,8 +274,10 @@ AddNode(n) ==
     /\ UNCHANGED <<members, lost, served, holders>>
 
 (* The learner n becomes a voter, even if it has waited for its log in      *)
-(* vain. A learner normally waits until it has written a log of the         *)
-(* service, but that wait has a time limit.                                 *)
+(* vain. A learner is a node of the cluster that does not vote yet.         *)
+(* Normally it is promoted once it has written a log of the service. The    *)
+(* wait for that log has a time limit, so this step does not require the    *)
+(* log.                                                                     *)
 PromoteNode(n) ==
     /\ n \in list.learners /\ Promote(n, CopiesAmong(list.listed), TRUE)
     /\ ChangeList([list EXCEPT !.learners = @ \ {n}])
@@ -392,7 +394,9 @@ OnHalfInv == ~ IsForced => IsHalf(Copies \cup lost, holders)
 
 (* No Silent Weakening. Unless the operator is told to keep the directories *)
 (* of the removed nodes, more than half of the service's voters have the    *)
-(* confirmed updates, or had them until their logs were lost.               *)
+(* confirmed updates, or had them until their logs were lost. So the rule   *)
+(* is that a majority stores the confirmed updates. A removal of nodes may  *)
+(* break this rule, but only with a warning to the operator (see MustKeep). *)
 NoSilentWeakeningInv ==
     ~ IsForced /\ IsTrusted(known) /\ served \cap Voters # {} /\ ~ MustKeep(list) =>
         IsMajority(Copies \cup lost, (served \cup UpToDate) \cap Voters)

@@ -216,7 +216,11 @@ Rely(mark, version) ==
            ELSE UNCHANGED <<forcing, history>>
 
 (* The raise of member n is complete: the watermark is at view              *)
-(* `known'.view[2]` of start `known'.view[1]`, so its view is covered.      *)
+(* `known'.view[2]` of start `known'.view[1]`, so its view is covered. To   *)
+(* raise the watermark is to advance it to the member's view, unless it is  *)
+(* already further. A start is one run of the service, and a view is        *)
+(* covered once the watermark has reached that view. The step also records  *)
+(* on whose disks the confirmed updates rely (see Rely).                    *)
 FinishRaise(n) ==
     /\ MayFinishRaise(n) /\ Cover(n, list) /\ Rely(replica[n], Prefix(data[n], inherited[n]))
     /\ known' = [known EXCEPT !.view = Later(@, raising[n]), !.starts = Larger(@, raising[n][1])]

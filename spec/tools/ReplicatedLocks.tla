@@ -45,8 +45,10 @@ VARIABLES
 
 locking == <<bodies, table, written, stage, found>>
 
-(* We use only the operators of Transactions that get the lock table as an  *)
-(* argument, so its variables can have any value.                           *)
+(* The module Transactions, whose operators build locks and update a lock   *)
+(* table. We use only operators that do not read its variables, since they  *)
+(* get the table as an argument. So those variables can have any value      *)
+(* here.                                                                    *)
 Locks == INSTANCE Transactions WITH held <- {}, waiting <- <<>>
 
 LockOf(p) == Locks!Lock(<<p>>, <<"key">>, TRUE, FALSE, 0)

@@ -173,7 +173,9 @@ Forget ==
     /\ isOver /\ applied' = Forgotten(applied)
     /\ UNCHANGED <<holder, attempts, answers, logged, forced>>
 
-(* The members log their state.                                             *)
+(* The members log their state. This step is the members' write to disk,    *)
+(* not one of the writes that the session's holder requests. Afterwards the *)
+(* logs hold all that the members have applied.                             *)
 Write ==
     /\ logged' = applied
     /\ UNCHANGED <<holder, attempts, answers, applied, forced>>

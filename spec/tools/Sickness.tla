@@ -64,8 +64,9 @@ record   == <<strikes, named>>
 absences == <<outside, record, well>>
 vars     == <<disks, phase, writes, vouchers, absences>>
 
-(* The rule applies separately to each node and to the member at that node. *)
-(* We call either one a subject.                                            *)
+(* Node(p) stands for the node p, and Member(p) for the service's member    *)
+(* that runs on that node. We call either one a subject. Departures and     *)
+(* causes of sickness are recorded separately for each subject.             *)
 Node(p)   == <<p, "node">>
 Member(p) == <<p, "member">>
 Subject   == Holder \X {"node", "member"}
@@ -97,9 +98,9 @@ Earned(n)    == IF n <= Tolerated THEN 0 ELSE Min(2 ^ (n - Tolerated - 1), Proba
 Probation(s) == Earned(strikes[s])
 
 (* The nodes whose disks count as much slower than the disks of all current *)
-(* members. Normally these are all nodes with slow disks. But the set is    *)
-(* empty while some member remembers a slow write of its own, since the     *)
-(* members are then not all fast.                                           *)
+(* members. If no member remembers a recent slow write of its own, these    *)
+(* are all nodes with slow disks. Otherwise the set is empty, because the   *)
+(* members' disks do not all count as fast.                                 *)
 Behind == IF wary = {} THEN slow ELSE {}
 
 (* The nodes and members that are out and try to return. A member cannot    *)

@@ -6,8 +6,9 @@
 (****************************************************************************)
 EXTENDS MCGroupsLive
 
-(* MCGroups_KeepsTheDead: the install of a site view leaves the directory   *)
-(* as it was.                                                               *)
+(* MCGroups_KeepsTheDead: a planted bug. When site s installs a site view,  *)
+(* it should remove the processes of departed sites from its directory of   *)
+(* groups. Here the directory stays as it was.                              *)
 KeepsTheDead(s, view) == directory[s]
 
 (* MCGroups_StaleCache: a multicast goes to the sites to which it would     *)
@@ -21,7 +22,9 @@ Always(s) == TRUE
 AnyEpoch(s, m) == m.epoch <= applied[s]
 EvenIfSkipped(s, m) == TRUE
 
-(* MCGroups_AcceptsAnyone: nobody verifies the credentials.                 *)
+(* MCGroups_AcceptsAnyone: a planted bug. A request to join should be       *)
+(* accepted only if its credentials are valid. Here every request is        *)
+(* accepted.                                                                *)
 AcceptsAnyone(request) == TRUE
 
 (* MCGroups_OldestOnly: only the site that decides keeps a request.         *)
@@ -36,12 +39,15 @@ KeepsRefused(request, known, changes, S) ==
     /\ request.process \notin Members(known[request.group]) \cup Gone(changes, NoGroup)
     /\ SiteOf[request.process] \in S
 
-(* MCGroups_AddsTwice: whoever is a member already is added once more.      *)
+(* MCGroups_AddsTwice: a planted bug. The next view of a group should add   *)
+(* only those joiners that are not members yet. Here all joiners are        *)
+(* appended, so a member can appear twice.                                  *)
 AddsTwice(view, new, gone, joiners) ==
     LET next == Without(view.members, gone) \o joiners
     IN  IF view.members = <<>> \/ next = view.members THEN view ELSE View(view.id + 1, next)
 
-(* MCGroups_JoinersFirst: whoever joins stands before those who are older.  *)
+(* MCGroups_JoinersFirst: a planted bug. The next view of a group should    *)
+(* list the joiners after the older members. Here the joiners come first.   *)
 JoinersFirst(view, new, gone, joiners) ==
     LET next == Without(joiners, Members(view)) \o Without(view.members, gone)
     IN  IF next = view.members THEN view ELSE View(view.id + 1, next)
@@ -71,7 +77,9 @@ KeepsNumber(view, new, gone, joiners) ==
     View(IF Without(joiners, Members(view)) = <<>> THEN view.id ELSE view.id + 1,
          Without(view.members, gone) \o Without(joiners, Members(view)))
 
-(* MCGroups_DeliversToAll: a site delivers to each of its processes.        *)
+(* MCGroups_DeliversToAll: a planted bug. Site s should deliver a message   *)
+(* only to the processes that its destinations `to` name. Here s delivers   *)
+(* it to all its running processes.                                         *)
 DeliversToAll(s, to) == Local(s) \ failed
 
 (* MCGroups_OnlyTheFirst: of a batch from another site, a site delivers     *)
@@ -94,13 +102,16 @@ YoungestInforms(s) ==
     /\ s = sites[s].members[Len(sites[s].members)]
     /\ ~ (Members(sites[s]) \subseteq informed[s])
 
-(* MCGroups_OwnOrder: one site makes the changes in another order.          *)
+(* MCGroups_OwnOrder: a planted bug. All sites should apply the changes of  *)
+(* groups in the same order. Here the site s2 applies them in reverse.      *)
 OwnOrder(s, changes) ==
     Changed(directory[s], unwelcomed[s],
             IF s = s2 THEN [i \in DOMAIN changes |-> changes[Len(changes) + 1 - i]] ELSE changes,
             Members(sites[s]))
 
-(* MCGroups_FailsInOne: a process that fails is taken out of one group only. *)
+(* MCGroups_FailsInOne: a planted bug. A failed process should be removed    *)
+(* from every group x. Here it is removed only from the first group of       *)
+(* GroupList.                                                                *)
 FailsInOne(changes, x) ==
     {y.process : y \in {z \in Range(changes) :
         \/ z.change = "fail" /\ x \in {NoGroup, GroupList[1]}
@@ -138,7 +149,8 @@ SpeaksForFailed(s, p) == p \in Local(s)
 (* not only that of the oldest.                                             *)
 HasMember(s, x) == \E p \in Members(directory[s][x]) : SiteOf[p] = s
 
-(* MCGroups_AnyoneInforms: any site that knows the directory sends it, not  *)
-(* only the oldest.                                                         *)
+(* MCGroups_AnyoneInforms: a planted bug. Only the oldest site should send  *)
+(* the directory of groups to new sites. Here any site s that knows the     *)
+(* directory may send it.                                                   *)
 AnyoneInforms(s) == Knows(s) /\ ~ (Members(sites[s]) \subseteq informed[s])
 =============================================================================

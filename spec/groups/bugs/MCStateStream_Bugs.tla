@@ -5,10 +5,13 @@
 (****************************************************************************)
 EXTENDS MCStateStream
 
-(* The donor saves as soon as it hears of the view, before earlier updates. *)
+(* Planted bug. The donor p should save its state after the updates that    *)
+(* precede the joiner's view. Here the saving goes to the front of p's      *)
+(* queue of events.                                                         *)
 SavesEarly(events, p) == <<Event("save", p)>> \o events
 
-(* The donor saves before it has loaded its own state.                      *)
+(* Planted bug. A donor p should save its state only after it has loaded    *)
+(* its own. Here any member may save.                                       *)
 SavesUnloaded(p) == p \in Members
 
 (* A joiner whose stream fails begins empty if it is the oldest member.     *)
@@ -18,7 +21,9 @@ OldestBeginsEmpty(p) == phase[p] \in {"marker", "stream"} /\ Elders(p) = {}
 (* marker.                                                                  *)
 IgnoresMarker(p) == saved[p] # NotSaved
 
-(* A slow member is excluded like any other.                                *)
+(* Planted bug. While a joiner waits, the slow members Q should be excluded *)
+(* only if another member with the state remains. Here they may always be   *)
+(* excluded.                                                                *)
 ExcludesLastHolder(Q) == TRUE
 
 (* Each slow holder is excluded because another is left, all in one view.   *)

@@ -26,9 +26,10 @@ TakesAnyBlock(p, q, packet) == ~ complete[p]
 (* disagree on the offset: RedisLabs/raft 162, logcabin/logcabin 174.)      *)
 AsksFromStart(bs) == 0
 
-(* MCStateTransfer_GoesOnElsewhere: a joiner keeps the blocks of a failed   *)
-(* donor and asks the next donor for the rest, although that one has split  *)
-(* its state differently.                                                   *)
+(* MCStateTransfer_GoesOnElsewhere: a planted bug. When its donor fails,    *)
+(* the joiner p should discard the blocks that it has received, since the   *)
+(* next donor may split its state differently. Here p keeps them, and asks  *)
+(* only for the rest.                                                       *)
 GoesOnElsewhere(p) == blocks[p]
 
 (* MCStateTransfer_TakesFromAnyone: a late block of a donor that has failed *)
@@ -74,8 +75,8 @@ NobodyTakesOver(p) == sources[p] # <<>> /\ donor[p] = NoProcess
 (* before the view, is refused, and not made again.)                        *)
 NeverTooEarly(p, packet) == TRUE
 
-(* MCStateTransfer_WaitsForEver: nobody is left who has the state, and the  *)
-(* joiner waits for it.                                                     *)
+(* MCStateTransfer_WaitsForEver: a planted bug. The joiner p should stop    *)
+(* waiting when no member with the state is left. Here p never stops.       *)
 WaitsForEver(p) == FALSE
 
 (* MCStateTransfer_GivesUpEarly: the joiner starts a new state as soon as   *)

@@ -6,23 +6,28 @@
 (****************************************************************************)
 EXTENDS MCAbcast
 
-(* MCAbcast_TakesFirstProposal: the sender does not wait for all proposals. *)
+(* MCAbcast_TakesFirstProposal: a planted bug. The sender p should number   *)
+(* its message m only when all destinations have proposed a number. Here    *)
+(* one proposal is enough.                                                  *)
 TakesFirstProposal(p, m) ==
     /\ m \in received[p] /\ m.id[1] = p /\ m.view = current[p]
     /\ Ordered(m) /\ Number(p, m.id) = 0
     /\ \E q \in m.to : Proposed(p, m.id, q) > 0
 
-(* MCAbcast_IgnoresPending: what has no number yet blocks nothing.          *)
-(* (JGroups, JGRP-1785: TOA delivers a message while one with a smaller     *)
-(* number is pending.)                                                      *)
+(* MCAbcast_IgnoresPending: a planted bug. A message m that has no number   *)
+(* yet should hold up messages with greater numbers than its proposal. Here *)
+(* p sorts m behind all numbered messages. (JGroups, JGRP-1785: TOA         *)
+(* delivers a message while one with a smaller number is pending.)          *)
 IgnoresPending(p, m) ==
     IF Number(p, m.id) > 0 THEN Place(p, 1, Number(p, m.id), m) ELSE Place(p, 2, 0, m)
 
-(* MCAbcast_LosesNumbers: after a flush, the numbers known are not used:    *)
-(* a crashed sequencer breaks the order.                                    *)
+(* MCAbcast_LosesNumbers: a planted bug. After a flush, p should order the  *)
+(* remaining messages by their numbers, where those are known. Here p       *)
+(* ignores the number of m, and uses its logical clock.                     *)
 LosesNumbers(p, m) == Place(p, 2, m.time.clock, m)
 
-(* (Only the first process crashes, and only its message is for itself.)    *)
+(* A constraint that keeps the model small. Only p1 may crash, and p1 is a  *)
+(* destination of its own messages and of no others.                        *)
 FirstCrashes ==
     /\ crashed \subseteq {p1}
     /\ \A x \in lists : p1 \in x.to <=> x.id[1] = p1
@@ -35,17 +40,20 @@ AgreedFirst ==
     /\ crashed # {} \/ Len(views) > 1 => Cardinality(lists) = 2
     /\ Len(views) = 1 => \A p \in Process : \A m \in received[p] : m.id[1] = p
 
-(* MCAbcast_UniformAtOnce: a uniform message is released before all know    *)
-(* its number.                                                              *)
+(* MCAbcast_UniformAtOnce: a planted bug. The sender p should release its   *)
+(* uniform message m for delivery only when the destinations know its       *)
+(* number. Here it is enough that m has a number.                           *)
 UniformAtOnce(p, m) ==
     /\ m \in received[p] /\ m.id[1] = p /\ m.view = current[p]
     /\ m.time.kind = "uniform" /\ m.time.number > 0
 
-(* (Only the second process is excluded.)                                   *)
+(* A constraint that keeps the model small. Every view contains p1 and p3,  *)
+(* so neither of them is ever excluded.                                     *)
 SecondExcluded == \A i \in DOMAIN views : {p1, p3} \subseteq Members(views[i])
 
-(* (It numbers its message before the flush begins, and the others never    *)
-(* hear that number.)                                                       *)
+(* A constraint that keeps the model small. p2 numbers its first message    *)
+(* before p1 or p3 hears of a second view, and those two never learn the    *)
+(* number.                                                                  *)
 SecondKeepsNumber ==
     \A p \in {p1, p3} : Number(p, <<p2, 1>>) = 0 /\ (known[p] > 1 => Number(p2, <<p2, 1>>) > 0)
 
@@ -72,8 +80,9 @@ GuessesTheView(p) ==
     IF ~ Frozen(p) THEN NextByNumber(p)
     ELSE IF Blocked(p) /\ Ready(p) = {} THEN NextOfRest(p) ELSE {}
 
-(* MCAbcast_AnyoneOrders: whoever has proposed a number gives it, too; not  *)
-(* only the sender.                                                         *)
+(* MCAbcast_AnyoneOrders: a planted bug. Only the sender of m should give m *)
+(* its final number. Here any process p that has proposed a number for m    *)
+(* may do so.                                                               *)
 AnyoneOrders(p, m) ==
     /\ m \in received[p] /\ Present(p, m) /\ Ordered(m)
     /\ Number(p, m.id) = 0 /\ Proposed(p, m.id, p) > 0
@@ -89,8 +98,9 @@ BeginsAhead(p, to) == TRUE
 (* MCAbcastService_ForwardsNothing: a flush carries no messages.          *)
 ForwardsNothing(k, unstable) == Packet("flush", k, {}, <<>>)
 
-(* MCAbcast_KeepsNumbers: what a member knows of the number of a message is *)
-(* kept when the message is forgotten, forever.                             *)
+(* MCAbcast_KeepsNumbers: a planted bug. A member that forgets a message    *)
+(* should also forget what it knows of the message's number. Here it keeps  *)
+(* that knowledge forever.                                                  *)
 KeepsNumbers(id, held) == TRUE
 
 (* MCAbcast_LosesTheUnnumbered: when the flush is complete, all drop the    *)
@@ -123,10 +133,13 @@ ReleasesAtOnce(p, m) ==
     /\ m.time.number > 0
     /\ p \in m.to => Deliverable(p, m, time[p])
 
-(* The others never hear the number of the first message.                   *)
+(* A constraint that keeps the model small. p2 and p3 never learn the       *)
+(* number of the first message of p1.                                       *)
 NumberLost == \A p \in {p2, p3} : Number(p, <<p1, 1>>) = 0
 
-(* An ABCAST to two, of which one may answer the other by a CBCAST.         *)
+(* A script that fixes the multicasts of a model. First p1 sends an ABCAST  *)
+(* to p2 and p3, and then p2 sends a CBCAST to p3. The process p makes the  *)
+(* next of these multicasts.                                                *)
 OneOfEach(p) == MulticastNext(p, <<Begun(p1, {p2, p3}, "abcast"), Begun(p2, {p3}, "cbcast")>>)
 
 (* MCAbcast_OvertakesAbcasts: a CBCAST does not wait for the ABCASTs that   *)
@@ -138,8 +151,9 @@ OvertakesAbcasts(p, m, delivered) ==
             \/ HasDelivered(delivered, x.id)
             \/ m.time.kind = "cbcast" /\ \E y \in received[p] : y.id = x.id /\ Ordered(y)
 
-(* MCAbcastEarly_ForwardsCurrentView: a flush carries no message that has   *)
-(* arrived before its view.                                                 *)
+(* MCAbcastEarly_ForwardsCurrentView: a planted bug. The flush of p should  *)
+(* also carry messages that have arrived before p installed their view.     *)
+(* Here it carries only those of p's current view.                          *)
 ForwardsCurrentView(p, k) == {m \in received[p] : m.view = current[p]}
 
 (* MCAbcastExcluded_ListensToExcluded: a member accepts packets from an     *)

@@ -6,8 +6,9 @@
 (****************************************************************************)
 EXTENDS MCCbcastLists
 
-(* MCCbcastLists_CarriesNothing: a multicast to other lists goes without    *)
-(* what caused it.                                                          *)
+(* MCCbcastLists_CarriesNothing: a planted bug. A multicast of p to the     *)
+(* destinations `to` should carry along unstable messages that may have     *)
+(* caused it. Here it carries none.                                         *)
 CarriesNothing(p, to) == {}
 
 (* MCCbcastLists_ForgetsTheRest: a message stands for its predecessors also *)
@@ -18,11 +19,14 @@ ForgetsTheRest(C, to) == {x \in C : x.to \cap to = {}}
 (* others, whether it holds it or not.                                      *)
 NamesTheForgotten(p, C) == C
 
-(* MCCbcastLists_IgnoresCauses: nothing is waited for.                      *)
+(* MCCbcastLists_IgnoresCauses: a planted bug. A destination p should       *)
+(* deliver m only after those causes of m that are addressed to p. Here p   *)
+(* waits for no cause.                                                      *)
 IgnoresCauses(p, m, delivered) == p \in m.to /\ ~ HasDelivered(delivered, m.id)
 
-(* MCCbcastLists_RemembersTheDeparted: a member remembers how much it has   *)
-(* delivered of everyone who was ever there.                                *)
+(* MCCbcastLists_RemembersTheDeparted: a planted bug. A member p should     *)
+(* forget how many messages it has delivered from processes that have left. *)
+(* Here p forgets none of these counts.                                     *)
 RemembersTheDeparted(p, k) == {}
 
 (* MCCbcastLists_CarriesDelivered: of what is for itself, p passes on only  *)
@@ -33,7 +37,8 @@ CarriesDelivered(p, to) ==
                                          /\ p \in m.to => m.id[1] = p \/ HasDelivered(time[p], m.id)}
     IN  IF \E m \in unstable : ~ (to \subseteq m.to) THEN unstable ELSE {}
 
-(* MCCbcastListsEarly_ForwardsCurrentView: a flush carries no message that  *)
-(* has arrived before its view.                                             *)
+(* MCCbcastListsEarly_ForwardsCurrentView: a planted bug. The flush of p    *)
+(* should also carry messages that have arrived before p installed their    *)
+(* view. Here it carries only those of p's current view.                    *)
 ForwardsCurrentView(p, k) == {m \in received[p] : m.view = current[p]}
 =============================================================================

@@ -6,17 +6,23 @@
 (****************************************************************************)
 EXTENDS MCCbcast
 
-(* MCCbcast_IgnoresCauses: it waits for the messages of the same sender only. *)
+(* MCCbcast_IgnoresCauses: a planted bug. A message m should wait for all its *)
+(* causes. Here it waits only for the earlier messages of its own sender.     *)
+(* `rank` is the sender's rank, and `delivered` counts the delivered messages *)
+(* by rank.                                                                   *)
 IgnoresCauses(m, rank, delivered) == m.time[rank] = delivered[rank] + 1
 
-(* MCCbcast_IgnoresSender: it waits for the others, but takes the messages  *)
-(* of one sender as they come.                                              *)
+(* MCCbcast_IgnoresSender: a planted bug. A message m should wait for all   *)
+(* its causes. Here it waits for those from other senders, but may overtake *)
+(* earlier messages of its own sender. `rank` is the sender's rank, and     *)
+(* `delivered` counts the delivered messages by rank.                       *)
 IgnoresSender(m, rank, delivered) ==
     /\ m.time[rank] > delivered[rank]
     /\ \A r \in DOMAIN m.time : r # rank => m.time[r] <= delivered[r]
 
-(* MCCbcast_ForgetsEarly: a message counts as stable when one other member  *)
-(* has delivered it.                                                        *)
+(* MCCbcast_ForgetsEarly: a planted bug. Member p should consider m stable  *)
+(* only when all members have delivered m. Here it is enough that one other *)
+(* member has.                                                              *)
 ForgetsEarly(p, m) ==
     /\ m.view = current[p]
     /\ \E q \in Members(views[m.view]) \ {p} :

@@ -6,21 +6,28 @@
 (****************************************************************************)
 EXTENDS MCFlush
 
-(* MCFlush_InstallsAfterFlush: a process installs as soon as it has Flush    *)
-(* from all, and does not wait until all of them have it too (Ready).       *)
+(* MCFlush_InstallsAfterFlush: a planted bug. Process p should install a     *)
+(* view only when the members have said Ready, which means that they have    *)
+(* all flush packets. Here it is enough that p itself has all flush packets. *)
 InstallsAfterFlush(p) ==
     \E k \in (current[p] + 1)..known[p] : HasFlushes(p, k)
 
-(* MCFlush_InstallsAtOnce: it does not even wait for Flush.                  *)
+(* MCFlush_InstallsAtOnce: a planted bug. Process p should install a view    *)
+(* only when the flush is complete. Here p may install a view as soon as it  *)
+(* knows of one.                                                             *)
 InstallsAtOnce(p) == current[p] < known[p]
 
-(* MCFlush_ForwardsNothing: it keeps to itself what it holds.               *)
+(* MCFlush_ForwardsNothing: a planted bug. The flush packet for view k      *)
+(* should carry the sender's unstable messages. Here it carries none.       *)
 ForwardsNothing(k, unstable) == Packet("flush", k, {}, <<>>)
 
-(* MCFlush_ListensToExcluded: it accepts packets from excluded processes.   *)
+(* MCFlush_ListensToExcluded: a planted bug. Process p should drop a packet *)
+(* whose sender q is excluded. Here p never considers a sender excluded.    *)
 ListensToExcluded(p, q, packet) == FALSE
 
-(* MCFlush_NeverBlocks: it multicasts during a view change.                  *)
+(* MCFlush_NeverBlocks: a planted bug. Process p should not multicast during *)
+(* a view change. Here p is blocked only until it has installed its first    *)
+(* view.                                                                     *)
 NeverBlocks(p) == current[p] = 0
 
 (* MCFlush_AwaitsAllButYoungest: it does not wait for the Flush of the       *)
@@ -48,7 +55,8 @@ InstallsFirst(p) == Advance(p)
 InTheNameOfTheFirst(id, view, to, time) ==
     [id |-> <<p1, id[2]>>, view |-> view, to |-> to, time |-> time]
 
-(* MCFlush_ForwardsCurrentView: it forwards no message that has arrived     *)
-(* before its view.                                                         *)
+(* MCFlush_ForwardsCurrentView: a planted bug. The flush of p should also   *)
+(* carry messages that have arrived before p installed their view. Here it  *)
+(* carries only those of p's current view.                                  *)
 ForwardsCurrentView(p, k) == {m \in received[p] : m.view = current[p]}
 =============================================================================

@@ -6,18 +6,23 @@
 (****************************************************************************)
 EXTENDS MCGbcast
 
-(* MCGbcast_EndsAtOnce: an epoch ends where it is closed, before the others *)
-(* have told what they hold of it.                                          *)
+(* MCGbcast_EndsAtOnce: a planted bug. Member p should end an epoch only    *)
+(* when the others have reported which of its messages they hold. Here p    *)
+(* may end the epoch as soon as it has begun to close it.                   *)
 EndsAtOnce(p) == closing[p]
 
-(* MCGbcast_TellsNothing: whoever closes an epoch tells only its GBCAST.    *)
+(* MCGbcast_TellsNothing: a planted bug. The packet that closes epoch e of  *)
+(* view k should carry all the given messages. Here it carries only the     *)
+(* GBCASTs among them.                                                      *)
 TellsNothing(k, e, messages) ==
     Packet("close", k, {m \in messages : m.time.kind = "gbcast"}, <<e>>)
 
 (* MCGbcastService_ForwardsNothing: a flush carries no messages.          *)
 ForwardsNothing(k, unstable) == Packet("flush", k, {}, <<>>)
 
-(* MCGbcast_IgnoresEpochs: what comes of the next epoch is delivered now.   *)
+(* MCGbcast_IgnoresEpochs: a planted bug. A message m of a later epoch      *)
+(* should wait until p has reached that epoch. Here it is enough that m     *)
+(* belongs to p's current view.                                             *)
 IgnoresEpochs(p, m) == m.view = current[p]
 
 (* MCGbcast_OwnFirst: of two GBCASTs in one epoch, each member delivers its *)

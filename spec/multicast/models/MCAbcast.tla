@@ -44,7 +44,9 @@ MulticastNext(p, script) ==
                                            ELSE MulticastInOrder(p, n, to, script[i].kind)
             /\ lists' = lists \cup {[id |-> <<p, n>>, to |-> to]}
 
-(* p2 may get the reply of p3 before the message that p3 has replied to.    *)
+(* A script that fixes the multicasts of a model, of which p makes the      *)
+(* next. p1 sends an ABCAST to p2 and a CBCAST to p3, and then p3 sends an  *)
+(* ABCAST to p2. So p2 may get the message of p3 before one of its causes.  *)
 Answered(p) ==
     MulticastNext(p, <<Begun(p1, {p2}, "abcast"), Begun(p1, {p3}, "cbcast"), Begun(p3, {p2}, "abcast")>>)
 
@@ -53,17 +55,21 @@ Answered(p) ==
 Crossed(p) ==
     MulticastNext(p, <<Begun(p1, {p1, p2}, "abcast"), Begun(p3, {p2}, "abcast"), Begun(p3, {p1, p2}, "abcast")>>)
 
-(* p1 and p2 make a uniform ABCAST each, to all.                            *)
+(* A script that fixes the multicasts of a model, of which p makes the      *)
+(* next. First p1 and then p2 sends a uniform ABCAST to p1, p2 and p3.      *)
 TwoUniforms(p) ==
     MulticastNext(p, <<Begun(p1, {p1, p2, p3}, "uniform"), Begun(p2, {p1, p2, p3}, "uniform")>>)
 
-(* p1 and p2 make one multicast each, to both.                              *)
+(* A script that fixes the multicasts of a model, of which p makes the      *)
+(* next. First p1 and then p2 sends one multicast to both of them.          *)
 OneFromEach(p) == \E kind \in Kinds : MulticastNext(p, <<Begun(p1, {p1, p2}, kind), Begun(p2, {p1, p2}, kind)>>)
 
-(* p1 and p2 make one ABCAST each, to p2 and p3, which survive p1.          *)
+(* A script that fixes the multicasts of a model, of which p makes the      *)
+(* next. First p1 and then p2 sends one ABCAST to p2 and p3.                *)
 ToTheYounger(p) == MulticastNext(p, <<Begun(p1, {p2, p3}, "abcast"), Begun(p2, {p2, p3}, "abcast")>>)
 
-(* p1 crashes when it has delivered both.                                   *)
+(* p1 crashes when it has delivered two messages. This step scripts the     *)
+(* only crash of a model.                                                   *)
 CrashOfFirst == crashed = {} /\ Cardinality(Places(p1, "deliver")) = 2 /\ Crash(p1)
 
 (* p3 crashes when its second message has a number, and the other one of p1 *)

@@ -20,7 +20,8 @@ NothingKeptInv ==
     => \A p \in Members(LastView) : received[p] = {} /\ lent[p] = {}
 
 (* A member is told that a message is stable by a member other than its     *)
-(* sender.                                                                  *)
+(* sender. TLC is meant to violate this formula, which shows that the model *)
+(* reaches this case.                                                       *)
 SometimesPassedOnInv ==
     ~ \E p, q \in Process : \E i \in DOMAIN net[p][q] :
         net[p][q][i].type = "stability" /\ \E id \in net[p][q][i].time[2] : id[1] # p

@@ -30,8 +30,8 @@ TerminationOfDelivery ==
         \A i \in Places(p, "deliver") :
             history[p][i].view = LastView => DeliveredAll(q, history[p][i].message))
 
-(* What must be violated: if nobody notices that a member has crashed, the  *)
-(* first property does not hold.                                            *)
+(* A specification in which a crash need never be noticed. TLC is meant to  *)
+(* find that it violates MembershipPrecision.                               *)
 UnnoticedSpec == Spec /\ Fairness
 
 =============================================================================

@@ -5,7 +5,8 @@
 (****************************************************************************)
 EXTENDS MCCbcast
 
-(* A message comes before its cause, and has to wait.                       *)
+(* A message comes before its cause, and has to wait. TLC is meant to       *)
+(* violate this formula, which shows that the model reaches this case.      *)
 SometimesWaitsStep ==
     ~ \E p \in Process : \E m \in received'[p] \ received[p] :
         /\ m.view = current[p]
@@ -14,6 +15,8 @@ SometimesWaitsStep ==
 SometimesWaits == [][SometimesWaitsStep]_<<vars, ordering>>
 
 (* A view ends, and a message whose cause nobody has any more is dropped.   *)
+(* TLC is meant to violate this formula, which shows that the model reaches *)
+(* this case.                                                               *)
 SometimesGivenUpStep ==
     ~ \E p \in Process : \E m \in received[p] :
         /\ current'[p] # current[p]
@@ -22,6 +25,8 @@ SometimesGivenUpStep ==
 SometimesGivenUp == [][SometimesGivenUpStep]_<<vars, ordering>>
 
 (* A stable message is forgotten, and its sender knows that it is stable.   *)
+(* TLC is meant to violate this formula, which shows that the model reaches *)
+(* this case.                                                               *)
 SometimesStableStep ==
     ~ \E p \in Process :
         /\ received'[p] # received[p]

@@ -24,7 +24,8 @@ Fairness == \A p \in Process : WF_vars(Reaction(p))
 
 LiveSpec == Spec /\ Fairness /\ WF_vars(Notice)
 
-(* Where nobody notices that a member has crashed.                          *)
+(* The same as LiveSpec, except that a member's crash need never be         *)
+(* noticed.                                                                 *)
 UnnoticedSpec == Spec /\ Fairness
 
 (* Membership Precision. Eventually all members of the last view are        *)

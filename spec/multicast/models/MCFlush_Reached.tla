@@ -5,14 +5,18 @@
 (****************************************************************************)
 EXTENDS MCFlush
 
-(* Flush brings a process a message of a sender that has crashed.           *)
+(* Flush brings a process a message of a sender that has crashed. TLC is    *)
+(* meant to violate this formula, which shows that the model reaches this   *)
+(* case.                                                                    *)
 SometimesRescuedStep ==
     ~ \E p \in Process : \E m \in received'[p] \ received[p] :
         m.id[1] \in crashed /\ flushes'[p] # flushes[p]
 SometimesRescued == [][SometimesRescuedStep]_vars
 
 (* A process installs a view although it knows of a later one: the change   *)
-(* was overtaken by a further failure, and the later one carries it.        *)
+(* was overtaken by a further failure, and the later one carries it. TLC is *)
+(* meant to violate this formula, which shows that the model reaches this   *)
+(* case.                                                                    *)
 SometimesOvertakenStep ==
     ~ \E p \in Process :
         /\ current'[p] # current[p]
@@ -20,18 +24,22 @@ SometimesOvertakenStep ==
         /\ ~ HasReadies(p, current'[p])
 SometimesOvertaken == [][SometimesOvertakenStep]_vars
 
-(* A joiner installs its first view, others being there before it.          *)
+(* A joiner installs its first view, others being there before it. TLC is   *)
+(* meant to violate this formula, which shows that the model reaches this   *)
+(* case.                                                                    *)
 SometimesJoinedStep ==
     ~ \E p \in Process : current[p] = 0 /\ current'[p] > 1
 SometimesJoined == [][SometimesJoinedStep]_vars
 
-(* A packet of an excluded process that works is dropped.                    *)
+(* A packet of an excluded process that works is dropped. TLC is meant to    *)
+(* violate this formula, which shows that the model reaches this case.       *)
 SometimesDiscardedStep ==
     ~ \E p, q \in Process : q \notin crashed /\ Discard(p, q)
 SometimesDiscarded == [][SometimesDiscardedStep]_vars
 
 (* A process delivers a message in its new view that came while it was      *)
-(* still in the old one.                                                    *)
+(* still in the old one. TLC is meant to violate this formula, which shows  *)
+(* that the model reaches this case.                                        *)
 SometimesEarlyStep ==
     ~ \E p \in Process : \E m \in received[p] :
         m.view > current[p] /\ current'[p] = m.view
