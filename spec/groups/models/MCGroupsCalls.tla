@@ -65,16 +65,20 @@ CallsInOrderInv ==
     NothingToDo /\ (\A p \in Process : made[p] = Len(Calls[p])) =>
         \A s \in Site : Members(directory[s][g]) = Outcome
 
-(* All calls are made and done.                                             *)
+(* All calls are made and done. TLC is meant to violate this formula, which *)
+(* shows that the model reaches this case.                                  *)
 SometimesAllMadeInv == ~ (NothingToDo /\ \A p \in Process : made[p] = Len(Calls[p]))
 
-(* A flush has returned after one had failed without the message.           *)
+(* A flush has returned after one had failed without the message. TLC is    *)
+(* meant to violate this formula, which shows that the model reaches this   *)
+(* case.                                                                    *)
 SometimesSaidOfTheRestInv ==
     ~ \E p \in Process, q \in failed : \E x \in Range(log[p]) :
         /\ x.entry.event = "safe"
         /\ x.entry.message \notin {y.entry.message : y \in {z \in Range(log[q]) : z.entry.event = "deliver"}}
 
-(* A flush has returned, and then its caller crashes.                       *)
+(* A flush has returned, and then its caller crashes. TLC is meant to       *)
+(* violate this formula, which shows that the model reaches this case.      *)
 SometimesToldInv ==
     ~ \E p \in Process : SiteOf[p] \in crashed /\ \E x \in Range(log[p]) : x.entry.event = "safe"
 

@@ -25,7 +25,8 @@ TwiceByA  == {<<a, {g}>>, <<a, {d}>>}
 OneByOneNext == EnrolledNext /\ (UNCHANGED <<done, failed, LastSites>> \/ NothingToDo) = TRUE
 OneByOneSpec == Init /\ [][OneByOneNext]_mcVars
 
-(* The new site knows of a failure from before its first view.              *)
+(* The new site knows of a failure from before its first view. TLC is meant *)
+(* to violate this formula, which shows that the model reaches this case.   *)
 SometimesToldOfFailureStep == Knows(s2) \/ ~ Knows(s2)' \/ departed'[s2] = departed[s2]
 
 (* Enrolment. When nothing is left to do, an enrolled process is in the     *)
@@ -38,7 +39,9 @@ EnrolmentInv ==
         \/ directory[s][x[3]].members = <<>>
         \/ x[2] \in Members(directory[s][x[3]])
 
-(* One is enrolled, and is a member when all is done.                       *)
+(* A process has been enrolled in a group, and is a member when all         *)
+(* requests are done. TLC is meant to violate this formula, which shows     *)
+(* that the model reaches this case.                                        *)
 SometimesEnrolledInv ==
     ~ (AllDone /\ \E x \in Enrols : \E s \in Site \ crashed :
             <<"enrol", x>> \in done /\ x[2] \in Members(directory[s][x[3]]))

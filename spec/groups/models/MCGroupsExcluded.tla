@@ -28,19 +28,23 @@ NoSurvivorWaitsInv ==
 (****************************************************************************)
 
 (* An excluded site begins a multicast in an epoch that a survivor has      *)
-(* left.                                                                    *)
+(* left. TLC is meant to violate this formula, which shows that the model   *)
+(* reaches this case.                                                       *)
 SometimesBeginsLateStep ==
     ~ \E m \in inflight' \ inflight : m.had = {} /\ Lost(m)'
 
 (* An excluded site has delivered a message, and a survivor has continued   *)
-(* without it.                                                              *)
+(* without it. TLC is meant to violate this formula, which shows that the   *)
+(* model reaches this case.                                                 *)
 SometimesDivergesInv ==
     ~ \E m \in inflight : m.kind = "message" /\ m.had # {} /\ Lost(m)
 
-(* An excluded site applies an element after its exclusion.                 *)
+(* An excluded site applies an element after its exclusion. TLC is meant to *)
+(* violate this formula, which shows that the model reaches this case.      *)
 SometimesKeepsUpStep == \A s \in excluded : applied'[s] = applied[s]
 
 (* The survivors apply a change that a site has proposed and that is agreed *)
-(* on after its exclusion.                                                  *)
+(* on after its exclusion. TLC is meant to violate this formula, which      *)
+(* shows that the model reaches this case.                                  *)
 SometimesHeardStep == \A s \in excluded : \A n \in DOMAIN proposed[s] : ~ AgreeOnChanges(s, n)
 =============================================================================

@@ -39,11 +39,13 @@ KilledInv ==
     AllDone => \A x \in Kills : <<"kill", x>> \in done =>
         \A s \in Site \ crashed : directory[s][x[2]].members = <<>>
 
-(* A group with members is killed, and all is done.                         *)
+(* A group with members is killed, and all is done. TLC is meant to violate *)
+(* this formula, which shows that the model reaches this case.              *)
 SometimesKilledInv ==
     ~ (AllDone /\ \E x \in Kills : <<"kill", x>> \in done /\ Cardinality(Places(x[1], "install")) > 0)
 
-(* The group that came later is not created.                                *)
+(* The group that came later is not created. TLC is meant to violate this   *)
+(* formula, which shows that the model reaches this case.                   *)
 SometimesInVainStep ==
     ~ \E s \in Site : \E i \in NextElement(s) :
         /\ ApplyChanges(s, agreed[i].changes)

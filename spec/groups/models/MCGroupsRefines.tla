@@ -49,11 +49,13 @@ OneSender(s)   == {<<p>> : p \in Local(s)}
 
 FromAandC == FromA \cup FromC
 
-(* Reachability: a joiner is removed before it has entered.                 *)
+(* A joiner is removed before it has entered its group. TLC is meant to     *)
+(* violate this formula, which shows that the model reaches this case.      *)
 SometimesLapsedInv == shown.lapsed = {}
 
 (* A process of a running site has a message that another has moved on      *)
-(* without.                                                                 *)
+(* without. TLC is meant to violate this formula, which shows that the      *)
+(* model reaches this case.                                                 *)
 SometimesUnkeptInv ==
     \A m \in shown.sent, p \in Process \ HostedBy(crashed) :
         AsService!On(shown)!Base!Has(p, m) => AsService!On(shown)!Base!Kept(m)

@@ -61,7 +61,9 @@ Next == (\E p, q \in Process : Join(p, q)) \/ (\E n \in 1..MaxJoins : Get(n))
 
 Spec == Init /\ [][Next]_vars /\ \A n \in 1..MaxJoins : WF_vars(Get(n))
 
-(* What must be reached: as many join as may, and each gets its state.      *)
+(* As many processes join as the model allows, and each gets its state. TLC *)
+(* is meant to violate this formula, which shows that the model reaches     *)
+(* this case.                                                               *)
 SometimesAllServedInv == ~ (Len(joins) = MaxJoins /\ has = DOMAIN joins)
 
 (* All joins are completed eventually.                                      *)

@@ -6,7 +6,9 @@
 (****************************************************************************)
 EXTENDS MCFailureDetector
 
-(* MCFailureDetector_NeverAdapts: the timeout stays what it was.            *)
+(* MCFailureDetector_NeverAdapts: a planted bug. The timeout should adapt   *)
+(* to the silences that a site has observed. Here it is always Floor, the   *)
+(* least timeout.                                                           *)
 NeverAdapts(gap, broken) == {Floor}
 
 (* MCFailureDetector_Forgets: it is right for the last silence only.        *)
@@ -18,8 +20,9 @@ NeverWithdraws(s, t) ==
     /\ HeardAs(s, t) \cap suspected[s] # {}
     /\ UNCHANGED <<crashed, view, watching, since, paused>>
 
-(* MCFailureDetector_OtherIncarnation: what comes from an incarnation of a  *)
-(* site counts for any other.                                               *)
+(* MCFailureDetector_OtherIncarnation: a planted bug. A heartbeat from t    *)
+(* should count only for that incarnation of the site. Here the receiver s  *)
+(* counts it for every incarnation of the site that s watches.              *)
 OtherIncarnation(s, t) == {u \in Watched(s) : Number[u] = Number[t]}
 
 (* MCFailureDetector_TrustsForGood: a late heartbeat of a site that is      *)
@@ -29,8 +32,9 @@ TrustsForGood(s, t) ==
     /\ withdrawn[s][t] = 0
     /\ waited[s][t] >= timeout[s][t]
 
-(* MCFailureDetector_CountsItsSleep: a site that was paused counts that as  *)
-(* silence of the others.                                                   *)
+(* MCFailureDetector_CountsItsSleep: a planted bug. A site s that was       *)
+(* paused should not count the pause as silence of the other sites. Here it *)
+(* does.                                                                    *)
 CountsItsSleep(s) == TRUE
 
 (* MCFailureDetector_JudgesEachAlone: an overdue site is suspected at once, *)

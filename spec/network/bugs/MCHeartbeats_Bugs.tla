@@ -9,7 +9,8 @@ EXTENDS MCHeartbeats
 (* failed.                                                                  *)
 NeverProbes(s, t) == <<s, t>> \in doubted
 
-(* The oldest vouches for a site that it has not heard for long.            *)
+(* Planted bug. The oldest site should vouch only for sites that it has     *)
+(* heard recently. Here it vouches for all other sites.                     *)
 VouchesForAll == Site \ {Oldest}
 
 (* The word of the oldest hides that a site gets no answer from another.    *)

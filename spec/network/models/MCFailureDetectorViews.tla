@@ -172,7 +172,9 @@ MembershipInv ==
 
 (* What must be reached.                                                    *)
 
-(* A running site is excluded, because its heartbeats were too slow.        *)
+(* A running site is excluded, because its heartbeats were too slow. TLC is *)
+(* meant to violate this formula, which shows that the model reaches this   *)
+(* case.                                                                    *)
 SometimesWrongExclusionStep ==
     ~ \E s, q \in Site : CeaseBoth(s, q)
 SometimesWrongExclusionProp == [][SometimesWrongExclusionStep]_allVars

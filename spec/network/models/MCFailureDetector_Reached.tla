@@ -5,22 +5,28 @@
 (****************************************************************************)
 EXTENDS MCFailureDetector
 
-(* A running site is suspected.                                             *)
+(* A running site is suspected. TLC is meant to violate this formula, which *)
+(* shows that the model reaches this case.                                  *)
 SometimesWrongStep ==
     ~ \E s \in Site : ~ Due(s) \subseteq crashed /\ Suspect(s, Due(s))
 SometimesWrong == [][SometimesWrongStep]_vars
 
-(* The suspicion is withdrawn, and the site is indeed running.              *)
+(* A site withdraws its suspicion of another site, which is indeed running. *)
+(* TLC is meant to violate this formula, which shows that the model reaches *)
+(* this case.                                                               *)
 SometimesWithdrawnStep ==
     ~ \E s, t \in Site : t \notin crashed /\ Trust(s, t)
 SometimesWithdrawn == [][SometimesWithdrawnStep]_vars
 
-(* A timeout grows.                                                         *)
+(* A timeout grows. TLC is meant to violate this formula, which shows that  *)
+(* the model reaches this case.                                             *)
 SometimesGrowsStep ==
     ~ \E s, t \in Site : timeout'[s][t] > timeout[s][t]
 SometimesGrows == [][SometimesGrowsStep]_vars
 
-(* A silence that was once mistaken for a failure is now tolerated.         *)
+(* A silence that was once mistaken for a failure is now tolerated. TLC is  *)
+(* meant to violate this formula, which shows that the model reaches this   *)
+(* case.                                                                    *)
 SometimesBorneStep ==
     ~ \E s, t \in Site :
         /\ withdrawn[s][t] > 0 /\ silence[s][t] >= Floor
@@ -28,11 +34,15 @@ SometimesBorneStep ==
 SometimesBorne == [][SometimesBorneStep]_vars
 
 (* A site that has crashed is trusted, as its last heartbeat comes late.    *)
+(* TLC is meant to violate this formula, which shows that the model reaches *)
+(* this case.                                                               *)
 SometimesLateStep ==
     ~ \E s, t \in Site : t \in crashed /\ Trust(s, t)
 SometimesLate == [][SometimesLateStep]_vars
 
-(* A heartbeat comes from a site whose next incarnation is in the view.     *)
+(* A heartbeat comes from a site whose next incarnation is in the view. TLC *)
+(* is meant to violate this formula, which shows that the model reaches     *)
+(* this case.                                                               *)
 SometimesOldStep ==
     ~ \E s, t \in Site :
         /\ \E u \in Watched(s) : Number[u] = Number[t]
@@ -40,20 +50,23 @@ SometimesOldStep ==
 SometimesOld == [][SometimesOldStep]_vars
 
 (* A site that was paused for longer than a timeout resumes, having heard   *)
-(* from nobody in the meantime.                                             *)
+(* from nobody in the meantime. TLC is meant to violate this formula, which *)
+(* shows that the model reaches this case.                                  *)
 SometimesSleptStep ==
     ~ \E s \in Site :
         /\ paused[s] = 1 /\ paused'[s] = 0
         /\ \E t \in Watched(s) : net[t][s] # <<>>
 SometimesSlept == [][SometimesSleptStep]_vars
 
-(* A suspicion that came from others is withdrawn.                          *)
+(* A suspicion that came from others is withdrawn. TLC is meant to violate  *)
+(* this formula, which shows that the model reaches this case.              *)
 SometimesDoubtedStep ==
     ~ \E s, t \in Site : silence[s][t] < timeout[s][t] /\ Trust(s, t)
 SometimesDoubted == [][SometimesDoubtedStep]_vars
 
 (* If the cap does not exceed the silences that occur, a site is wrongly    *)
-(* suspected more often than the margins allow.                             *)
+(* suspected more often than the margins allow. TLC is meant to violate     *)
+(* this formula, which shows that the model reaches this case.              *)
 SometimesBeyondCapInv ==
     \A s, t \in Site : Margin * withdrawn[s][t] <= Gap
 =============================================================================

@@ -35,7 +35,9 @@ CheapInv == events = 0 => Cheap
 (* a step costs more the later it comes.                                    *)
 ComputedInv == all = all
 
-(* The oldest has been down for long, and the others hear each other.       *)
+(* The oldest has been down for long, and the others hear each other. TLC   *)
+(* is meant to violate this formula, which shows that the model reaches     *)
+(* this case.                                                               *)
 SometimesWithoutOldestInv == ~ (down[Oldest] = Horizon /\ \E x \in Arriving : x.type = "answer")
 
 (* The rules of a round, for MCHeartbeatsRandom. A crashed site stays down  *)

@@ -8,7 +8,8 @@ EXTENDS MCLink
 (* p receives this packet from q in this step.                              *)
 Receives(p, q, i) == net' = Take(net, q[1], p[1], i) /\ Receive(p, q, i)
 
-(* A fragment comes that p has taken already, and is dropped.               *)
+(* A fragment comes that p has taken already, and is dropped. TLC is meant  *)
+(* to violate this formula, which shows that the model reaches this case.   *)
 SometimesDropsDuplicateStep ==
     ~ \E p \in Address : \E q \in linked[p] : \E i \in DOMAIN net[q[1]][p[1]] :
         /\ net[q[1]][p[1]][i].number \in 1..receiver[p][q].taken
@@ -17,14 +18,16 @@ SometimesDropsDuplicateStep ==
 SometimesDropsDuplicate == [][SometimesDropsDuplicateStep]_mcVars
 
 (* A fragment comes before one that has a lower number, and is kept; later  *)
-(* both are taken.                                                          *)
+(* both are taken. TLC is meant to violate this formula, which shows that   *)
+(* the model reaches this case.                                             *)
 SometimesEarlyStep ==
     ~ \E p, q \in Address :
         /\ receiver'[p][q].taken = receiver[p][q].taken + 1
         /\ receiver'[p][q].early # {}
 SometimesEarly == [][SometimesEarlyStep]_mcVars
 
-(* The window is full: more waits, and nothing may be sent.                 *)
+(* The window is full: more waits, and nothing may be sent. TLC is meant to *)
+(* violate this formula, which shows that the model reaches this case.      *)
 SometimesWindowFullStep ==
     ~ \E p, q \in Address :
         /\ sender'[p][q].sent = sender[p][q].sent + 1
@@ -32,7 +35,8 @@ SometimesWindowFullStep ==
         /\ Len(sender'[p][q].queue) > Window
 SometimesWindowFull == [][SometimesWindowFullStep]_mcVars
 
-(* The queue is full, and has room again.                                   *)
+(* The queue is full, and has room again. TLC is meant to violate this      *)
+(* formula, which shows that the model reaches this case.                   *)
 SometimesRoomAgainStep ==
     ~ \E p, q \in Address :
         /\ q \in linked'[p]
@@ -41,6 +45,8 @@ SometimesRoomAgainStep ==
 SometimesRoomAgain == [][SometimesRoomAgainStep]_mcVars
 
 (* A packet from an incarnation before the one that is known is dropped.    *)
+(* TLC is meant to violate this formula, which shows that the model reaches *)
+(* this case.                                                               *)
 SometimesOldIncarnationStep ==
     ~ \E p \in up : \E s \in Site : \E i \in DOMAIN net[s][p[1]] :
         /\ ~ Fresh(p, net[s][p[1]][i])
@@ -49,7 +55,8 @@ SometimesOldIncarnationStep ==
         /\ net' = Take(net, s, p[1], i)
 SometimesOldIncarnation == [][SometimesOldIncarnationStep]_mcVars
 
-(* A packet for an incarnation before this one is dropped.                  *)
+(* A packet for an incarnation before this one is dropped. TLC is meant to  *)
+(* violate this formula, which shows that the model reaches this case.      *)
 SometimesForOldIncarnationStep ==
     ~ \E p \in up : \E s \in Site : \E i \in DOMAIN net[s][p[1]] :
         /\ net[s][p[1]][i].to[2] < p[2]
@@ -57,6 +64,8 @@ SometimesForOldIncarnationStep ==
 SometimesForOldIncarnation == [][SometimesForOldIncarnationStep]_mcVars
 
 (* A message of two fragments comes to an end whose site has begun again.   *)
+(* TLC is meant to violate this formula, which shows that the model reaches *)
+(* this case.                                                               *)
 SometimesBeginsAgainStep ==
     ~ \E p, q \in Address :
         /\ p[2] = 2

@@ -4,7 +4,8 @@
 (****************************************************************************)
 EXTENDS MCStore
 
-(* An update returns before it has taken effect.                            *)
+(* Planted bug. An update should return only after it has taken effect.     *)
+(* Here it may return before that.                                          *)
 AnswersFirst(c, version) == {Data(version, Len(version))}
 
 (* One copy of the latest version is enough.                                *)

@@ -122,17 +122,21 @@ ServiceProp == Back!Refines
 (* Reachability. Each formula says that a case never occurs.                *)
 (****************************************************************************)
 
-(* Two processes deliver a message, and continue.                           *)
+(* Two processes deliver a message, and continue. TLC is meant to violate   *)
+(* this formula, which shows that the model reaches this case.              *)
 SometimesTogetherInv == \A m \in sent : Cardinality({p \in m.to : Has(p, m) /\ MovedOn(p, m)}) < 2
 
 (* A message has been delivered, and is lost for a destination that         *)
-(* continues.                                                               *)
+(* continues. TLC is meant to violate this formula, which shows that the    *)
+(* model reaches this case.                                                 *)
 SometimesLostInv == \A m \in sent : \A p \in m.to : Has(p, m) => Kept(m)
 
-(* Two processes deliver the same two ordered messages.                     *)
+(* Two processes deliver the same two ordered messages. TLC is meant to     *)
+(* violate this formula, which shows that the model reaches this case.      *)
 SometimesBothInv == \A a, b \in Ordered : Cardinality({p \in Process : First(p, a, b) /\ Has(p, b)}) < 2
 
-(* Two processes deliver two ABCASTs in opposite orders.                    *)
+(* Two processes deliver two ABCASTs in opposite orders. TLC is meant to    *)
+(* violate this formula, which shows that the model reaches this case.      *)
 SometimesOnlyWeakInv ==
     ~ \E a, b \in Ordered, p, q \in Process : First(p, a, b) /\ Has(p, b) /\ First(q, b, a) /\ Has(q, a)
 =============================================================================

@@ -5,6 +5,8 @@
 (****************************************************************************)
 EXTENDS MCLoggedCluster
 
-(* A raise is complete when the raiser's own node has stored it.            *)
+(* Planted bug. Node n raises the watermark. Here the raise counts as       *)
+(* complete when n alone has stored the new watermark, without any other    *)
+(* node.                                                                    *)
 StoresAlone(n) == {n}
 =============================================================================

@@ -222,52 +222,70 @@ FirstRemoved == {<<s1, Views!NodeList(1, {s1, s2}, {s1, s2})>>, <<s2, Views!Node
 (* models.toml names those that a model must violate.                       *)
 (****************************************************************************)
 
-(* A site that was suspected wrongly has ceased.                            *)
+(* A site that was suspected wrongly has ceased. TLC is meant to violate    *)
+(* this formula, which shows that the model reaches this case.              *)
 SometimesCeasedInv == crashed \subseteq Mortals
 
 (* A running site has ceased, and the others have a view of the group       *)
-(* without its member, after a delivery.                                    *)
+(* without its member, after a delivery. TLC is meant to violate this       *)
+(* formula, which shows that the model reaches this case.                   *)
 SometimesExcludedInv ==
     ~ /\ crashed \ Mortals # {}
       /\ \E p \in Process : \E i \in Groups!Places(p, "deliver"), j \in Groups!Places(p, "install") : i < j
 
 (* A site begins a multicast although the others have installed a view      *)
-(* without it.                                                              *)
+(* without it. TLC is meant to violate this formula, which shows that the   *)
+(* model reaches this case.                                                 *)
 SometimesUnawareInv ==
     ~ \E s, t \in Site : Due(s, "multicast") /\ applied[t] > 0 /\ s \notin Members(siteView[t])
 
-(* The GBCASTs of two sites end one epoch.                                  *)
+(* The GBCASTs of two sites end one epoch. TLC is meant to violate this     *)
+(* formula, which shows that the model reaches this case.                   *)
 SometimesTwoAnnounceInv == \A s \in Site : \A x \in Range(agreedAt[s]) : Len(x.changes) < 2
 
-(* Changes are applied in a flush, without all sites having settled.        *)
+(* Changes are applied in a flush, without all sites having settled. TLC is *)
+(* meant to violate this formula, which shows that the model reaches this   *)
+(* case.                                                                    *)
 SometimesFlushedChangesInv == \A s \in Site : Due(s, "apply") /\ epoch[s] > 0 => ~ Casts!Blocked(s)
 
-(* A joiner has a state with an update that it did not hear itself.         *)
+(* A joiner has a state with an update that it did not hear itself. TLC is  *)
+(* meant to violate this formula, which shows that the model reaches this   *)
+(* case.                                                                    *)
 SometimesTransferredInv ==
     \A m \in Membership : Range(state[m]) \subseteq {x.update : x \in Range(events[m])}
 
-(* Moreover, the third process has the states of all groups.                *)
+(* A joiner has a state with an update that it did not hear itself, and the *)
+(* process c has the states of all groups in Shared. TLC is meant to        *)
+(* violate this formula, which shows that the model reaches this case.      *)
 SometimesTwoStatesInv == SometimesTransferredInv \/ \E x \in Shared : ~ complete[<<c, x>>]
 
 (* A joiner gets its state although a member has failed or left since it    *)
-(* asked.                                                                   *)
+(* asked. TLC is meant to violate this formula, which shows that the model  *)
+(* reaches this case.                                                       *)
 SometimesServedAfterFailureInv ==
     \A m \in Membership \ Range(Founders) : complete[m] => \A n \in Range(Founders) : ~ HasEnded(n)
 
 (* A site has installed two views that its multicast layer has not been     *)
-(* told of.                                                                 *)
+(* told of. TLC is meant to violate this formula, which shows that the      *)
+(* model reaches this case.                                                 *)
 SometimesAheadInv == \A s \in Range(FirstSites) : Len(knownViews[s]) < known[s] + 2
 
-(* A site that has joined gets a welcome.                                   *)
+(* A site that has joined gets a welcome. TLC is meant to violate this      *)
+(* formula, which shows that the model reaches this case.                   *)
 SometimesWelcomedInv == \A s \in Site \ Range(FirstSites) : \A m \in Arrived(s) : m.kind # "welcome"
 
-(* A site has forgotten a view.                                             *)
+(* A site has forgotten a view. TLC is meant to violate this formula, which *)
+(* shows that the model reaches this case.                                  *)
 SometimesForgottenInv == \A s \in Site : \A v \in Range(knownViews[s]) : ~ Views!IsForgotten(v)
 
-(* The groups have been told of a view with none of the first voters.       *)
+(* The groups have been told of a view with none of the first voters. TLC   *)
+(* is meant to violate this formula, which shows that the model reaches     *)
+(* this case.                                                               *)
 SometimesReplacedInv == \A s \in Site : applied[s] > 0 => Members(siteView[s]) \cap Views!FirstVoters # {}
 
-(* A minority has installed a view, with the votes of witnesses.            *)
+(* A minority has installed a view, with the votes of witnesses. TLC is     *)
+(* meant to violate this formula, which shows that the model reaches this   *)
+(* case.                                                                    *)
 SometimesWitnessedInv ==
     \A s \in Site : current[s] > 1 => Majority(Members(agreedViews[current[s]]), Members(agreedViews[1]))
 =============================================================================

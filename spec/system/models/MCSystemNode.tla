@@ -50,23 +50,30 @@ CJoinsALeaves == {Does(c, "join", g), Does(a, "leave", g)}
 (* Reachability                                                             *)
 (****************************************************************************)
 
-(* A site holds a lease.                                                    *)
+(* A site holds a lease. TLC is meant to violate this formula, which shows  *)
+(* that the model reaches this case.                                        *)
 SometimesHoldsInv == \A s \in Asker : ~ Leases!Holds(s)
 
-(* A third view excludes the first site, which still runs.                  *)
+(* A third view excludes the first site, which still runs. TLC is meant to  *)
+(* violate this formula, which shows that the model reaches this case.      *)
 SometimesThirdViewInv == Len(Committed) < 3 \/ s1 \in Leases!Latest \cup crashed
 
-(* The groups have been told that a running site is excluded.               *)
+(* The groups have been told that a running site is excluded. TLC is meant  *)
+(* to violate this formula, which shows that the model reaches this case.   *)
 SometimesRemovedInv == \A s \in Asker \ crashed, t \in Site : applied[t] > 0 => s \in Members(siteView[t])
 
-(* A witness has voted.                                                     *)
+(* A witness has voted. TLC is meant to violate this formula, which shows   *)
+(* that the model reaches this case.                                        *)
 SometimesWitnessVotesStep == \A s \in crashed : ~ Votes(s)
 
 (* A joiner has loaded a state with an update that it did not hear itself.  *)
+(* TLC is meant to violate this formula, which shows that the model reaches *)
+(* this case.                                                               *)
 SometimesStreamedInv ==
     \A n \in Numbers : Range(streamed[n].applied) \subseteq {x.update : x \in Range(events[Numbered[n]])}
 
-(* A joiner has given up, and left.                                         *)
+(* A joiner has given up, and left. TLC is meant to violate this formula,   *)
+(* which shows that the model reaches this case.                            *)
 SometimesGivesUpInv == \A x \in done : x.what = "leave" => x \in Calls
 
 (****************************************************************************)

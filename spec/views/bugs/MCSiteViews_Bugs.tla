@@ -82,7 +82,8 @@ InTurns ==
 (* Installing views, and passing them on                                    *)
 (****************************************************************************)
 
-(* Whoever joins is put first, as if it were the oldest.                    *)
+(* Planted bug. The new sites should be listed after the older sites of a   *)
+(* view. Here they come first, as if they were the oldest.                  *)
 NewestFirst(list, gone, new) == new \o Without(list, gone)
 
 (* A site that is shown several views installs only the last. (Here the     *)
@@ -116,10 +117,13 @@ ToOrphaned(sent, s, q, views) ==
 (* Changes of the list of nodes                                             *)
 (****************************************************************************)
 
-(* The replies of sites without a vote are counted.                         *)
+(* Planted bug. Only voters should count towards a majority of the view.    *)
+(* Here all replying sites Q count, also those without a vote.              *)
 CountsNonVoters(Q, view) == 2 * Cardinality(Q) > Cardinality(Voters(view))
 
-(* A list counts as soon as it is asked for, before it is decided.          *)
+(* Planted bug. The sites Q should be a majority of the view's voters. Here *)
+(* a majority under a new list of nodes is enough too, although that list   *)
+(* has only been requested and is not yet decided.                          *)
 CountsWantedList(Q, view) ==
     \/ Majority(Q, Voters(view))
     \/ \E s \in Q : \E list \in Whom(wanted[s], "relist") : Majority(Q, VotersBy(list, view))

@@ -155,54 +155,67 @@ BlocksProp == [][MajorityLost => MajorityLost' /\ decided' = decided]_vars
 JustCommitted(s) == s \notin crashed /\ known[s] # <<>> /\ net[s][s] # <<>>
 
 (* A coordinator that took over completes a proposal that it found: the     *)
-(* view keeps a site that it suspects itself.                               *)
+(* view keeps a site that it suspects itself. TLC is meant to violate this  *)
+(* formula, which shows that the model reaches this case.                   *)
 SometimesCompletesFoundInv ==
     ~ \E s \in Site :
         /\ JustCommitted(s)
         /\ promised[s] > FirstBallot
         /\ Suspects(s) \cap Sites(accepted[s].view) # {}
 
-(* It finds so that it is itself excluded, and completes that too.          *)
+(* A coordinator commits a view that excludes the coordinator itself. TLC   *)
+(* is meant to violate this formula, which shows that the model reaches     *)
+(* this case.                                                               *)
 SometimesCompletesOwnExclusionInv ==
     ~ \E s \in Site : JustCommitted(s) /\ s \notin Sites(accepted[s].view)
 
-(* A takeover of a takeover completes what the first one had proposed.      *)
+(* A takeover of a takeover completes what the first one had proposed. TLC  *)
+(* is meant to violate this formula, which shows that the model reaches     *)
+(* this case.                                                               *)
 SometimesSecondTakeOverStep ==
     ~ \E s \in Site : /\ found[s].ballot > FirstBallot
                       /\ \E view \in {found[s].view} : Propose(s, view)
 SometimesSecondTakeOverProp == [][SometimesSecondTakeOverStep]_vars
 
-(* A running site is excluded, and shuts down.                              *)
+(* A running site is excluded, and shuts down. TLC is meant to violate this *)
+(* formula, which shows that the model reaches this case.                   *)
 SometimesWrongExclusionStep ==
     ~ \E s, q \in Site : Cease(s, q)
 SometimesWrongExclusionProp == [][SometimesWrongExclusionStep]_vars
 
-(* A site that missed the Commit catches up by another packet.              *)
+(* A site that missed the Commit catches up by another packet. TLC is meant *)
+(* to violate this formula, which shows that the model reaches this case.   *)
 SometimesCatchesUpStep ==
     ~ \E s, q \in Site : /\ net[q][s] # <<>>
                          /\ net[q][s][1].type # "commit"
                          /\ Install(s, q)
 SometimesCatchesUpProp == [][SometimesCatchesUpStep]_vars
 
-(* A site that asks on the ground of an old view is shown the newer.        *)
+(* A site that asks on the ground of an old view is shown the newer. TLC is *)
+(* meant to violate this formula, which shows that the model reaches this   *)
+(* case.                                                                    *)
 SometimesInformsStep ==
     ~ \E s, q \in Site : /\ Working(s) /\ q \in Sites(Current(s))
                          /\ Inform(s, q)
 SometimesInformsProp == [][SometimesInformsStep]_vars
 
-(* A site that joins installs its first view.                               *)
+(* A site that joins installs its first view. TLC is meant to violate this  *)
+(* formula, which shows that the model reaches this case.                   *)
 SometimesJoinsStep ==
     ~ \E s, q \in Site : known[s] = <<>> /\ Install(s, q)
 SometimesJoinsProp == [][SometimesJoinsStep]_vars
 
-(* A process starts, and stops.                                             *)
+(* A process starts, and stops. TLC is meant to violate this formula, which *)
+(* shows that the model reaches this case.                                  *)
 SometimesStopsInv ==
     \A v \in decided : v.group < 2
 
-(* The sites have gone through three changes.                               *)
+(* The sites have gone through three changes. TLC is meant to violate this  *)
+(* formula, which shows that the model reaches this case.                   *)
 SometimesFourViewsInv == Cardinality(decided) < 4
 
-(* A site gives up its takeover for a later one, and says so.               *)
+(* A site gives up its takeover for a later one, and says so. TLC is meant  *)
+(* to violate this formula, which shows that the model reaches this case.   *)
 SometimesGivesUpStep ==
     ~ \E s, q \in Site : /\ Working(s) /\ Leads(s)
                          /\ promised[s] > FirstBallot
@@ -210,19 +223,24 @@ SometimesGivesUpStep ==
 SometimesGivesUpProp == [][SometimesGivesUpStep]_vars
 
 (* The majority of the view is lost; a site wants a change and cannot make  *)
-(* it, and nothing is on its way.                                           *)
+(* it, and nothing is on its way. TLC is meant to violate this formula,     *)
+(* which shows that the model reaches this case.                            *)
 SometimesBlocksInv ==
     ~ /\ net = Quiet(Site)
       /\ \E s \in Site : wanted[s] # {}
       /\ MajorityLost
 
-(* What Membership Precision promises comes about, after two changes.       *)
+(* What Membership Precision promises comes about, after two changes. TLC   *)
+(* is meant to violate this formula, which shows that the model reaches     *)
+(* this case.                                                               *)
 SometimesPreciseInv ==
     ~ /\ Cardinality(decided) > 2
       /\ net = Quiet(Site) /\ SuspicionsRight /\ MajorityWorks /\ Precise
 
 (* A coordinator that suspects a majority blocks, is trusted again, and a   *)
-(* view is decided: it withdraws a suspicion and then proposes.             *)
+(* view is decided: it withdraws a suspicion and then proposes. TLC is      *)
+(* meant to violate this formula, which shows that the model reaches this   *)
+(* case.                                                                    *)
 SometimesResumesStep ==
     ~ \E s \in Site : /\ Working(s) /\ Leads(s) /\ ~ Proposing(s)
                       /\ net = Quiet(Site)

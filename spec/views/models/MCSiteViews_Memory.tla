@@ -71,13 +71,16 @@ SurvivorsMembershipInv ==
     /\ Unevicted!RankAgreement      /\ Unevicted!RankByAge
     /\ Unevicted!OneSequenceOfViews /\ Unevicted!AgreementOnSuccessors
 
-(* What must be reached: a site has gone from a view to a minority of it.   *)
+(* A site has gone from one view to the next, although the next has no      *)
+(* majority of the sites of the earlier view. TLC is meant to violate this  *)
+(* formula, which shows that the model reaches this case.                   *)
 SometimesMinorityGoesOnInv ==
     \A s \in Live : \A k \in DOMAIN known[s] \ {1} :
         Majority(Sites(known[s][k]), Sites(known[s][k - 1]))
 
 (* What a forced quorum gives up: an evicted site has installed a view, and *)
-(* a survivor has another one of the same number.                           *)
+(* a survivor has another one of the same number. TLC is meant to violate   *)
+(* this formula, which shows that the model reaches this case.              *)
 SometimesViewIsLostInv ==
     \A q \in lost, s \in Live : \A i \in Places(q, "install") :
         \A view \in {history[q][i].view} :

@@ -67,6 +67,8 @@ StrandedSpec ==
     /\ [][StrandedNext]_strandedVars
     /\ WF_strandedVars(StrandedNext)
 
-(* The third site learns of its end from one that it has never known.       *)
+(* The third site learns of its end from one that it has never known. TLC   *)
+(* is meant to violate this formula, which shows that the model reaches     *)
+(* this case.                                                               *)
 SometimesDismissedStep == ~ Cease(s3, s5)
 =============================================================================
