@@ -394,9 +394,12 @@ OnHalfInv == ~ IsForced => IsHalf(Copies \cup lost, holders)
 
 (* No Silent Weakening. Unless the operator is told to keep the directories *)
 (* of the removed nodes, more than half of the service's voters have the    *)
-(* confirmed updates, or had them until their logs were lost. So the rule   *)
-(* is that a majority stores the confirmed updates. A removal of nodes may  *)
-(* break this rule, but only with a warning to the operator (see MustKeep). *)
+(* confirmed updates, or had them until their logs were lost. The service's *)
+(* voters are the cluster's voters that have had a member of the service in *)
+(* this era, or whose logs are up to date. A removal of nodes may leave too *)
+(* few copies, but only with a warning to the operator (see MustKeep).      *)
+(* Nothing is promised while a forced new era has yet to begin, or while    *)
+(* the watermarks cannot be trusted.                                        *)
 NoSilentWeakeningInv ==
     ~ IsForced /\ IsTrusted(known) /\ served \cap Voters # {} /\ ~ MustKeep(list) =>
         IsMajority(Copies \cup lost, (served \cup UpToDate) \cap Voters)

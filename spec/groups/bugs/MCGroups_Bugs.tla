@@ -77,9 +77,9 @@ KeepsNumber(view, new, gone, joiners) ==
     View(IF Without(joiners, Members(view)) = <<>> THEN view.id ELSE view.id + 1,
          Without(view.members, gone) \o Without(joiners, Members(view)))
 
-(* MCGroups_DeliversToAll: a planted bug. Site s should deliver a message   *)
-(* only to the processes that its destinations `to` name. Here s delivers   *)
-(* it to all its running processes.                                         *)
+(* MCGroups_DeliversToAll: a planted bug. The site s should deliver a       *)
+(* message only to the processes that its destinations `to` name. Here s    *)
+(* delivers it to all its running processes.                                *)
 DeliversToAll(s, to) == Local(s) \ failed
 
 (* MCGroups_OnlyTheFirst: of a batch from another site, a site delivers     *)
@@ -109,9 +109,9 @@ OwnOrder(s, changes) ==
             IF s = s2 THEN [i \in DOMAIN changes |-> changes[Len(changes) + 1 - i]] ELSE changes,
             Members(sites[s]))
 
-(* MCGroups_FailsInOne: a planted bug. A failed process should be removed    *)
-(* from every group x. Here it is removed only from the first group of       *)
-(* GroupList.                                                                *)
+(* MCGroups_FailsInOne: a planted bug. The changes should remove a failed   *)
+(* process from every group x. Here it is removed only from the first group *)
+(* of GroupList.                                                            *)
 FailsInOne(changes, x) ==
     {y.process : y \in {z \in Range(changes) :
         \/ z.change = "fail" /\ x \in {NoGroup, GroupList[1]}

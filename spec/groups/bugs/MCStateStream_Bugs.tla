@@ -5,9 +5,9 @@
 (****************************************************************************)
 EXTENDS MCStateStream
 
-(* Planted bug. The donor p should save its state after the updates that    *)
-(* precede the joiner's view. Here the saving goes to the front of p's      *)
-(* queue of events.                                                         *)
+(* Planted bug. The donor should save its state for the joiner p after the  *)
+(* updates that precede the view that admits p. Here the saving goes to the *)
+(* front of `events`, the donor's queue.                                    *)
 SavesEarly(events, p) == <<Event("save", p)>> \o events
 
 (* Planted bug. A donor p should save its state only after it has loaded    *)

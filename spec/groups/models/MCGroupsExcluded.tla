@@ -43,8 +43,8 @@ SometimesDivergesInv ==
 (* violate this formula, which shows that the model reaches this case.      *)
 SometimesKeepsUpStep == \A s \in excluded : applied'[s] = applied[s]
 
-(* The survivors apply a change that a site has proposed and that is agreed *)
-(* on after its exclusion. TLC is meant to violate this formula, which      *)
-(* shows that the model reaches this case.                                  *)
+(* A change that a site has proposed is agreed on after the exclusion of    *)
+(* that site. TLC is meant to violate this formula, which shows that the    *)
+(* model reaches this case.                                                 *)
 SometimesHeardStep == \A s \in excluded : \A n \in DOMAIN proposed[s] : ~ AgreeOnChanges(s, n)
 =============================================================================

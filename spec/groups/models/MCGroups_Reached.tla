@@ -69,8 +69,9 @@ SometimesAnewStep ==
     ~ \E s \in Site : ~ Knows(s) /\ TellDirectory(s)
 SometimesAnewProp == [][SometimesAnewStep]_mcVars
 
-(* A process gets a message to both of its groups, once. TLC is meant to    *)
-(* violate this formula, which shows that the model reaches this case.      *)
+(* A process delivers a message that is addressed to both of its groups.    *)
+(* TLC is meant to violate this formula, which shows that the model reaches *)
+(* this case.                                                               *)
 SometimesBothInv ==
     ~ \E p \in Process : \E y \in Range(log[p]) :
         /\ y.entry.event = "deliver"
@@ -102,8 +103,9 @@ SometimesBothWaitInv == waiting[a] = <<>> \/ waiting[b] = <<>>
 (* model reaches this case.                                                 *)
 SometimesTwoFailuresInv == FailedAfter(a) = {} \/ FailedAfter(d) = {}
 
-(* A process that has failed is added, and taken out again. TLC is meant to *)
-(* violate this formula, which shows that the model reaches this case.      *)
+(* A site's directory lists a process that has failed as a member of a      *)
+(* group. TLC is meant to violate this formula, which shows that the model  *)
+(* reaches this case.                                                       *)
 SometimesUnwantedInv ==
     ~ \E s \in Site : \E x \in Group : Members(directory[s][x]) \cap failed # {}
 

@@ -7,8 +7,8 @@
 EXTENDS MCAbcast
 
 (* MCAbcast_TakesFirstProposal: a planted bug. The sender p should number   *)
-(* its message m only when all destinations have proposed a number. Here    *)
-(* one proposal is enough.                                                  *)
+(* its message m only when all destinations have proposed a number, and p   *)
+(* has numbered its earlier ABCASTs. Here one proposal is enough.           *)
 TakesFirstProposal(p, m) ==
     /\ m \in received[p] /\ m.id[1] = p /\ m.view = current[p]
     /\ Ordered(m) /\ Number(p, m.id) = 0
@@ -23,7 +23,8 @@ IgnoresPending(p, m) ==
 
 (* MCAbcast_LosesNumbers: a planted bug. After a flush, p should order the  *)
 (* remaining messages by their numbers, where those are known. Here p       *)
-(* ignores the number of m, and uses its logical clock.                     *)
+(* ignores the number of m, and uses the logical clock that m bears. So the *)
+(* crash of a sender breaks the order.                                      *)
 LosesNumbers(p, m) == Place(p, 2, m.time.clock, m)
 
 (* A constraint that keeps the model small. Only p1 may crash, and p1 is a  *)
@@ -138,8 +139,8 @@ ReleasesAtOnce(p, m) ==
 NumberLost == \A p \in {p2, p3} : Number(p, <<p1, 1>>) = 0
 
 (* A script that fixes the multicasts of a model. First p1 sends an ABCAST  *)
-(* to p2 and p3, and then p2 sends a CBCAST to p3. The process p makes the  *)
-(* next of these multicasts.                                                *)
+(* to p2 and p3, and then p2 sends a CBCAST to p3, which may be an answer   *)
+(* to the ABCAST. The process p makes the next of these multicasts.         *)
 OneOfEach(p) == MulticastNext(p, <<Begun(p1, {p2, p3}, "abcast"), Begun(p2, {p3}, "cbcast")>>)
 
 (* MCAbcast_OvertakesAbcasts: a CBCAST does not wait for the ABCASTs that   *)

@@ -7,8 +7,9 @@
 EXTENDS MCCbcastLists
 
 (* MCCbcastLists_CarriesNothing: a planted bug. A multicast of p to the     *)
-(* destinations `to` should carry along unstable messages that may have     *)
-(* caused it. Here it carries none.                                         *)
+(* destinations `to` should carry along p's unstable messages, which may    *)
+(* have caused it, unless each of them is addressed to all of `to`. Here it *)
+(* never carries any.                                                       *)
 CarriesNothing(p, to) == {}
 
 (* MCCbcastLists_ForgetsTheRest: a message stands for its predecessors also *)

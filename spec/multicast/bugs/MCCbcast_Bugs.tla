@@ -20,9 +20,9 @@ IgnoresSender(m, rank, delivered) ==
     /\ m.time[rank] > delivered[rank]
     /\ \A r \in DOMAIN m.time : r # rank => m.time[r] <= delivered[r]
 
-(* MCCbcast_ForgetsEarly: a planted bug. Member p should consider m stable  *)
-(* only when all members have delivered m. Here it is enough that one other *)
-(* member has.                                                              *)
+(* MCCbcast_ForgetsEarly: a planted bug. The member p should consider m     *)
+(* stable only when all members have delivered m. Here it is enough that    *)
+(* one other member has.                                                    *)
 ForgetsEarly(p, m) ==
     /\ m.view = current[p]
     /\ \E q \in Members(views[m.view]) \ {p} :

@@ -6,28 +6,30 @@
 (****************************************************************************)
 EXTENDS MCFlush
 
-(* MCFlush_InstallsAfterFlush: a planted bug. Process p should install a     *)
-(* view only when the members have said Ready, which means that they have    *)
-(* all flush packets. Here it is enough that p itself has all flush packets. *)
+(* MCFlush_InstallsAfterFlush: a planted bug. The process p should install  *)
+(* a view only when the members have said Ready, which means that they have *)
+(* all flush packets. Here it is enough that p itself has all flush         *)
+(* packets.                                                                 *)
 InstallsAfterFlush(p) ==
     \E k \in (current[p] + 1)..known[p] : HasFlushes(p, k)
 
-(* MCFlush_InstallsAtOnce: a planted bug. Process p should install a view    *)
-(* only when the flush is complete. Here p may install a view as soon as it  *)
-(* knows of one.                                                             *)
+(* MCFlush_InstallsAtOnce: a planted bug. The process p should install a    *)
+(* view only when the flush is complete. Here p may install a view as soon  *)
+(* as it knows of one.                                                      *)
 InstallsAtOnce(p) == current[p] < known[p]
 
 (* MCFlush_ForwardsNothing: a planted bug. The flush packet for view k      *)
 (* should carry the sender's unstable messages. Here it carries none.       *)
 ForwardsNothing(k, unstable) == Packet("flush", k, {}, <<>>)
 
-(* MCFlush_ListensToExcluded: a planted bug. Process p should drop a packet *)
-(* whose sender q is excluded. Here p never considers a sender excluded.    *)
+(* MCFlush_ListensToExcluded: a planted bug. The process p should drop a    *)
+(* packet whose sender q is excluded. Here p never considers a sender       *)
+(* excluded.                                                                *)
 ListensToExcluded(p, q, packet) == FALSE
 
-(* MCFlush_NeverBlocks: a planted bug. Process p should not multicast during *)
-(* a view change. Here p is blocked only until it has installed its first    *)
-(* view.                                                                     *)
+(* MCFlush_NeverBlocks: a planted bug. The process p should not multicast   *)
+(* during a view change. Here p is blocked only until it has installed its  *)
+(* first view.                                                              *)
 NeverBlocks(p) == current[p] = 0
 
 (* MCFlush_AwaitsAllButYoungest: it does not wait for the Flush of the       *)

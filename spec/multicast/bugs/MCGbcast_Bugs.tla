@@ -6,9 +6,10 @@
 (****************************************************************************)
 EXTENDS MCGbcast
 
-(* MCGbcast_EndsAtOnce: a planted bug. Member p should end an epoch only    *)
-(* when the others have reported which of its messages they hold. Here p    *)
-(* may end the epoch as soon as it has begun to close it.                   *)
+(* MCGbcast_EndsAtOnce: a planted bug. The member p should end an epoch     *)
+(* only when every member has said that it has heard which messages of the  *)
+(* epoch the others hold. Here p may end the epoch as soon as it has begun  *)
+(* to close it.                                                             *)
 EndsAtOnce(p) == closing[p]
 
 (* MCGbcast_TellsNothing: a planted bug. The packet that closes epoch e of  *)

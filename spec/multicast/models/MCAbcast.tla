@@ -44,9 +44,10 @@ MulticastNext(p, script) ==
                                            ELSE MulticastInOrder(p, n, to, script[i].kind)
             /\ lists' = lists \cup {[id |-> <<p, n>>, to |-> to]}
 
-(* A script that fixes the multicasts of a model, of which p makes the      *)
-(* next. p1 sends an ABCAST to p2 and a CBCAST to p3, and then p3 sends an  *)
-(* ABCAST to p2. So p2 may get the message of p3 before one of its causes.  *)
+(* A script that fixes the multicasts of a model. The process p makes the   *)
+(* next of them. p1 sends an ABCAST to p2 and a CBCAST to p3, and then p3   *)
+(* sends an ABCAST to p2. So p2 may get the message of p3 before one of its *)
+(* causes.                                                                  *)
 Answered(p) ==
     MulticastNext(p, <<Begun(p1, {p2}, "abcast"), Begun(p1, {p3}, "cbcast"), Begun(p3, {p2}, "abcast")>>)
 
@@ -55,17 +56,19 @@ Answered(p) ==
 Crossed(p) ==
     MulticastNext(p, <<Begun(p1, {p1, p2}, "abcast"), Begun(p3, {p2}, "abcast"), Begun(p3, {p1, p2}, "abcast")>>)
 
-(* A script that fixes the multicasts of a model, of which p makes the      *)
-(* next. First p1 and then p2 sends a uniform ABCAST to p1, p2 and p3.      *)
+(* A script that fixes the multicasts of a model. The process p makes the   *)
+(* next of them. First p1 and then p2 sends a uniform ABCAST to p1, p2 and  *)
+(* p3.                                                                      *)
 TwoUniforms(p) ==
     MulticastNext(p, <<Begun(p1, {p1, p2, p3}, "uniform"), Begun(p2, {p1, p2, p3}, "uniform")>>)
 
-(* A script that fixes the multicasts of a model, of which p makes the      *)
-(* next. First p1 and then p2 sends one multicast to both of them.          *)
+(* A script that fixes the multicasts of a model. The process p makes the   *)
+(* next of them. First p1 and then p2 sends one multicast to both of them.  *)
 OneFromEach(p) == \E kind \in Kinds : MulticastNext(p, <<Begun(p1, {p1, p2}, kind), Begun(p2, {p1, p2}, kind)>>)
 
-(* A script that fixes the multicasts of a model, of which p makes the      *)
-(* next. First p1 and then p2 sends one ABCAST to p2 and p3.                *)
+(* A script that fixes the multicasts of a model. The process p makes the   *)
+(* next of them. First p1 and then p2 sends one ABCAST to p2 and p3, which  *)
+(* survive a crash of p1.                                                   *)
 ToTheYounger(p) == MulticastNext(p, <<Begun(p1, {p2, p3}, "abcast"), Begun(p2, {p2, p3}, "abcast")>>)
 
 (* p1 crashes when it has delivered two messages. This step scripts the     *)

@@ -37,9 +37,9 @@ SometimesDiscardedStep ==
     ~ \E p, q \in Process : q \notin crashed /\ Discard(p, q)
 SometimesDiscarded == [][SometimesDiscardedStep]_vars
 
-(* A process delivers a message in its new view that came while it was      *)
-(* still in the old one. TLC is meant to violate this formula, which shows  *)
-(* that the model reaches this case.                                        *)
+(* A process installs a view, and already holds a message that was sent in  *)
+(* that view. TLC is meant to violate this formula, which shows that the    *)
+(* model reaches this case.                                                 *)
 SometimesEarlyStep ==
     ~ \E p \in Process : \E m \in received[p] :
         m.view > current[p] /\ current'[p] = m.view

@@ -18,8 +18,8 @@ SometimesWithdrawnStep ==
     ~ \E s, t \in Site : t \notin crashed /\ Trust(s, t)
 SometimesWithdrawn == [][SometimesWithdrawnStep]_vars
 
-(* A timeout grows. TLC is meant to violate this formula, which shows that  *)
-(* the model reaches this case.                                             *)
+(* A site's timeout for another site grows. TLC is meant to violate this    *)
+(* formula, which shows that the model reaches this case.                   *)
 SometimesGrowsStep ==
     ~ \E s, t \in Site : timeout'[s][t] > timeout[s][t]
 SometimesGrows == [][SometimesGrowsStep]_vars
@@ -49,9 +49,9 @@ SometimesOldStep ==
         /\ Discard(s, t)
 SometimesOld == [][SometimesOldStep]_vars
 
-(* A site that was paused for longer than a timeout resumes, having heard   *)
-(* from nobody in the meantime. TLC is meant to violate this formula, which *)
-(* shows that the model reaches this case.                                  *)
+(* A paused site resumes, and has yet to receive a heartbeat that a site it *)
+(* watches has sent. TLC is meant to violate this formula, which shows that *)
+(* the model reaches this case.                                             *)
 SometimesSleptStep ==
     ~ \E s \in Site :
         /\ paused[s] = 1 /\ paused'[s] = 0

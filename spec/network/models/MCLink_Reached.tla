@@ -17,9 +17,9 @@ SometimesDropsDuplicateStep ==
         /\ Receives(p, q, i)
 SometimesDropsDuplicate == [][SometimesDropsDuplicateStep]_mcVars
 
-(* A fragment comes before one that has a lower number, and is kept; later  *)
-(* both are taken. TLC is meant to violate this formula, which shows that   *)
-(* the model reaches this case.                                             *)
+(* A receiver takes the next fragment in order, while it keeps one with a   *)
+(* higher number that has come early. TLC is meant to violate this formula, *)
+(* which shows that the model reaches this case.                            *)
 SometimesEarlyStep ==
     ~ \E p, q \in Address :
         /\ receiver'[p][q].taken = receiver[p][q].taken + 1

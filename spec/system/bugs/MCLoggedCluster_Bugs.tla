@@ -5,8 +5,8 @@
 (****************************************************************************)
 EXTENDS MCLoggedCluster
 
-(* Planted bug. Node n raises the watermark. Here the raise counts as       *)
-(* complete when n alone has stored the new watermark, without any other    *)
-(* node.                                                                    *)
+(* Planted bug. When node n raises the watermark, all nodes of its view     *)
+(* should store the new value. Here the raise is complete when n alone has  *)
+(* stored it.                                                               *)
 StoresAlone(n) == {n}
 =============================================================================

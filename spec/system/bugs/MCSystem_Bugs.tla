@@ -73,15 +73,15 @@ SkipsOwnChanges(s, ids) ==
 (* sites that had it already.                                               *)
 DirectoryToOldSites(s) == Sending(s, "cbcast", informed[s] \cap Members(siteView[s]), At(s)!TellDirectory(s))
 
-(* MCSystem_TakesItselfForSender: a planted bug. Site s should hand a       *)
+(* MCSystem_TakesItselfForSender: a planted bug. The site s should hand a   *)
 (* packet to the groups layer under the name of the sending site. Here s    *)
 (* names itself as the sender.                                              *)
 TakesItselfForSender(s, content) ==
     {[m EXCEPT !.awaited = {s}, !.epoch = applied[s], !.from = s] :
         m \in {x \in content.packets : s \in x.awaited}}
 
-(* MCSystem_UpdatesAllGroups: a planted bug. A delivered message should     *)
-(* update the state of group x only if it is addressed to x. Here it        *)
-(* updates the states of all groups of the receiving process.               *)
+(* MCSystem_UpdatesAllGroups: a planted bug. The state of group x should be *)
+(* updated only by a message that is addressed to x. Here a delivered       *)
+(* message updates the states of all groups of the receiving process.       *)
 UpdatesAllGroups(x, entry) == entry.entry.event = "deliver" /\ entry.views[x] # NoView
 =============================================================================

@@ -259,9 +259,9 @@ SometimesTransferredInv ==
 (* violate this formula, which shows that the model reaches this case.      *)
 SometimesTwoStatesInv == SometimesTransferredInv \/ \E x \in Shared : ~ complete[<<c, x>>]
 
-(* A joiner gets its state although a member has failed or left since it    *)
-(* asked. TLC is meant to violate this formula, which shows that the model  *)
-(* reaches this case.                                                       *)
+(* A joiner has its state, and a founding member has failed or left. TLC is *)
+(* meant to violate this formula, which shows that the model reaches this   *)
+(* case.                                                                    *)
 SometimesServedAfterFailureInv ==
     \A m \in Membership \ Range(Founders) : complete[m] => \A n \in Range(Founders) : ~ HasEnded(n)
 

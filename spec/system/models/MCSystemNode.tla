@@ -62,8 +62,8 @@ SometimesThirdViewInv == Len(Committed) < 3 \/ s1 \in Leases!Latest \cup crashed
 (* to violate this formula, which shows that the model reaches this case.   *)
 SometimesRemovedInv == \A s \in Asker \ crashed, t \in Site : applied[t] > 0 => s \in Members(siteView[t])
 
-(* A witness has voted. TLC is meant to violate this formula, which shows   *)
-(* that the model reaches this case.                                        *)
+(* A site that has stopped casts a vote, as a witness. TLC is meant to      *)
+(* violate this formula, which shows that the model reaches this case.      *)
 SometimesWitnessVotesStep == \A s \in crashed : ~ Votes(s)
 
 (* A joiner has loaded a state with an update that it did not hear itself.  *)

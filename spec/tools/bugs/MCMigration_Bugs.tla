@@ -33,10 +33,10 @@ JoinsAsUsual(p) == p \notin Range(view)
 (* deletes the record. With the bug, the record is left behind.             *)
 KeepsAnnouncement(p) == successors
 
-(* Planted bug in Unplaced. Q is a set of processes that are recorded as    *)
-(* waiting to replace a member and take over its rank. The right rule keeps *)
-(* only those that have no rank yet. The bug keeps all of Q, so a process   *)
-(* is still recorded as waiting after it has got its rank.                  *)
+(* Planted bug in the definition Unplaced. Q is a set of processes that are *)
+(* recorded as waiting to replace a member and take over its rank. The      *)
+(* right rule keeps only those that have no rank yet. The bug keeps all of  *)
+(* Q, so a process is still recorded as waiting after it has got its rank.  *)
 StaysSuccessor(Q) == Q
 
 (* Planted bug: a lock that has passed to a successor once does not pass on *)

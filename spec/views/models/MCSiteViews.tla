@@ -163,9 +163,10 @@ SometimesCompletesFoundInv ==
         /\ promised[s] > FirstBallot
         /\ Suspects(s) \cap Sites(accepted[s].view) # {}
 
-(* A coordinator commits a view that excludes the coordinator itself. TLC   *)
-(* is meant to violate this formula, which shows that the model reaches     *)
-(* this case.                                                               *)
+(* A coordinator commits a view that excludes the coordinator itself. This  *)
+(* happens when it has taken over, and completes a proposal that it has     *)
+(* found. TLC is meant to violate this formula, which shows that the model  *)
+(* reaches this case.                                                       *)
 SometimesCompletesOwnExclusionInv ==
     ~ \E s \in Site : JustCommitted(s) /\ s \notin Sites(accepted[s].view)
 
@@ -237,10 +238,9 @@ SometimesPreciseInv ==
     ~ /\ Cardinality(decided) > 2
       /\ net = Quiet(Site) /\ SuspicionsRight /\ MajorityWorks /\ Precise
 
-(* A coordinator that suspects a majority blocks, is trusted again, and a   *)
-(* view is decided: it withdraws a suspicion and then proposes. TLC is      *)
-(* meant to violate this formula, which shows that the model reaches this   *)
-(* case.                                                                    *)
+(* A coordinator can propose no view, as when it suspects a majority. It    *)
+(* withdraws a suspicion, and can then propose one. TLC is meant to violate *)
+(* this formula, which shows that the model reaches this case.              *)
 SometimesResumesStep ==
     ~ \E s \in Site : /\ Working(s) /\ Leads(s) /\ ~ Proposing(s)
                       /\ net = Quiet(Site)
