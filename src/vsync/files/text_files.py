@@ -28,7 +28,7 @@ Most such bytes were letters.
 
 def encoding_of(start: bytes) -> str:
     """Returns the codec for a file that begins with these bytes."""
-    # Test for UTF-32 first, because its little-endian mark begins with the mark of UTF-16.
+    # Test for UTF-32 first, because its little-endian byte-order mark begins with that of UTF-16.
     if start.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)):
         return "utf-32"
     return "utf-16" if start.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else UTF_8

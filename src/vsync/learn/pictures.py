@@ -113,7 +113,7 @@ def mechanism_of(run: LessonRun) -> Mechanism:
             return entry if f"{entry.process} {entry.text}" in run.made else attrs.evolve(entry, label="")
         if not isinstance(entry, Packet):
             return entry
-        # One mark stands for the voting on a view, unless the lesson shows it or has made the result wait.
+        # One symbol stands for the voting on a view, unless the lesson shows it or has made the result wait.
         is_late = entry.topic == "decision" and entry in run.delayed
         is_unfolded = is_late or (entry.topic in ("voting", "decision") and bool({"packets", "votes"} & {*shows}))
         label = f"{entry.label} {stamps.get(entry.label, '')}".strip()

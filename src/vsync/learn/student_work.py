@@ -1,4 +1,4 @@
-"""The file in which `vsync learn` keeps what a student has done: marks, code, TLA+ text, runs and settings.
+"""The file in which `vsync learn` keeps what a student has done: progress, code, TLA+ text, runs and settings.
 
 The browser cannot keep it, since its storage belongs to an address, and the server has a new one at each start. The
 file is a SQLite database, so that two servers can write at once, and a crash leaves nothing half-written. The page

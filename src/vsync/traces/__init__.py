@@ -10,8 +10,8 @@ The package uses these terms:
 - A *service event* is an event that an application can see, such as an install, a multicast or a delivery. An event is
   identified by its *line*, the number of its line in the trace.
 - A *log* is the part of a run that one node or process has recorded. A *joined* trace is made of several logs.
-- A *mark* is the service event `"event": "mark"`, a note with a label. A *gap* is a mark that says that events are
-  missing. An *end marker* is a mark on the last line, which shows that the log is complete.
+- The service event `"event": "mark"` is a note with a label. A *gap* is a `mark` event that says that events are
+  missing. An *end marker* is a `mark` event on the last line, which shows that the log is complete.
 - A *part* is one file of a log that a node has rotated.
 - The *origin* of an event is the file and line that it was copied or imported from, as in `a.log:12`.
 - A message is *safe* if the system has reported it as stable.

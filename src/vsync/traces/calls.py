@@ -42,7 +42,7 @@ HAND_OVER: Final = frozenset({HAND, SAVE_STATE, LOAD_STATE, GIVE_UP, ASK_TO_SAVE
 #: The step with which a node records to whom it has announced its lifecycle and its watermarks.
 ANNOUNCE: Final = "TraceAnnouncements!Announce"
 
-#: The labels of the marks with which a trace records the answers to calls.
+#: The labels of the `mark` events with which a trace records the answers to calls.
 FLUSH_RETURNS: Final = "flush returns"
 LACKS_DESTINATIONS: Final = "lacks destinations"
 GETS_REPLY: Final = "gets a reply"

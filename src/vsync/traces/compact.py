@@ -49,7 +49,7 @@ from vsync.traces.rows import Row, RowDecoder
 CACHED_LINES_MAX = 10_000
 """The cache of message numbers is emptied after about this many lines. `PackedNumbers` still has all the numbers."""
 _PRIMITIVES: Final = {None: CBCAST} | {name: name for name in PRIMITIVES}
-_MEANINGFUL: Final = (GAP, *END_LABELS)  # the labels of marks that are more than a note
+_MEANINGFUL: Final = (GAP, *END_LABELS)  # the labels of `mark` events that are more than a note
 NOBODY: Final = -1
 """The sender of a message whose multicast is not recorded."""
 

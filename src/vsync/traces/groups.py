@@ -93,7 +93,7 @@ def named_groups(events: Iterable[ServiceEvent]) -> tuple[str, ...]:
 def _named_processes(event: ServiceEvent) -> tuple[str, ...]:
     """Returns the names that an event proves to be processes: its own process, and the members of an installed view.
 
-    A mark or a request to join proves nothing, because no guarantee considers these events.
+    A `mark` event or a request to join proves nothing, because no guarantee considers these events.
     """
     if isinstance(event, Installed):
         return event.process, *event.view.members
@@ -126,7 +126,7 @@ class Groups:
     def place(self, event: ServiceEvent) -> Placed:
         """Processes the next event, and returns it with the groups that it belongs to.
 
-        Marks and requests to join have none.
+        Requests to join and `mark` events have none.
         """
         self._processes.update(_named_processes(event))
         placed = self._placed(event)

@@ -105,7 +105,10 @@ class _Log:
     running: dict[str, bool] = attrs.field(factory=dict)
     """For each process of the log: True unless its last event is a crash."""
     writers: set[str] = attrs.field(factory=set)
-    """The processes that write this log themselves. Marks and crashes do not count, as a supervisor may log those."""
+    """The processes that write this log themselves.
+
+    Crashes and `mark` events do not count, as a supervisor may log those.
+    """
     with_gaps: set[str] = attrs.field(factory=set)
     clock: int = 0
     end: EarlyEnd | None = None

@@ -7,7 +7,7 @@ these terms:
 - The *stage* is the upper picture, which shows the state at one step. It has a *card* (a box) for each process, and
   *links* between the cards. A packet in flight is a *pill* (a rounded label) on its link.
 - The *history* is the lower picture: the space-time diagram, with a horizontal line for each process. It is not related
-  to the client histories of `vsync.check.histories`. A *mark* is the symbol of an event on such a line.
+  to the client histories of `vsync.check.histories`. In identifiers, a `mark` is an event's symbol on such a line.
 - A *seat* is the index of a process's position on the stage, and of its line in the diagram.
 - *Service events* are the events that an application can see, such as installs, multicasts and deliveries. They are
   identified by their line numbers in the trace. The *marked* events are highlighted, because they show a violation.

@@ -107,7 +107,7 @@ class History:
         self._origins: dict[tuple[int, str], int] = {}  # by seat and label: where this step has sent such packets
         self._spans = Spans(self.shapes, model.colour_of)
         self._cuts: defaultdict[Hashable, list[tuple[int, int]]] = defaultdict(list)  # by view: each seat, and its x
-        self._taken: defaultdict[int, int] = defaultdict(lambda: -NEXT)  # by seat: the x of its last mark or number
+        self._taken: defaultdict[int, int] = defaultdict(lambda: -NEXT)  # by seat: the x of its last symbol or number
         self._ends: dict[str, int] = {}  # by process: the x of its crash
         # The last lost packet: the length of `shapes` after it, its sender, the seat above its cross, and its receivers
         self._last_loss = 0, "", 0, list[str]()
@@ -321,7 +321,7 @@ class History:
         x = max(x, sent + (NEXT if packet.is_acknowledgement else slant))
         if packet.fate == "lost":
             return self._loss(packet, sent, x)
-        # The mark that will stand at the tip of the arrow needs room for its label.
+        # The event's symbol that will stand at the tip of the arrow needs room for its label.
         if isinstance(following, _LABELLED) and following.process == packet.to and not self._is_undrawn_note(following):
             x, _, _ = self._find_room(to, packet, x, self._label_of(following), _BUSY_NOWHERE)
         self._arrow(packet, sent, x, 1)
@@ -396,7 +396,7 @@ class History:
         place = f'<g class="{classes}" transform="translate({x1} {y1})">'
         self.shapes.append((ARROWS, x1, x2 + 8, place, tooltip(title), svg, "</g>"))
 
-    # -- Marks and labels -----------------------------------------------------------------------
+    # -- Symbols and labels---------------------------------------------------------------------
 
     def _label_of(self, item: Mark) -> str:
         """Returns the label of an event or a note in the diagram.

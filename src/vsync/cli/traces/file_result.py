@@ -172,7 +172,8 @@ class FileResult(CheckedTrace):
         assert self.check_result is not None, "an unreadable file has no events"
         if any(finding.group == SITES for finding in self.check_result.findings):  # the simulator records their views
             return {span.log.name for span in self.loaded().spans.get(SITES, ())}
-        if self.check_result.source.startswith(OF_NODES):  # a site writes marks, such as that it counts on witnesses
+        # A site writes `mark` events, for example to say that it counts on witnesses.
+        if self.check_result.source.startswith(OF_NODES):
             return {name for name in self.loaded().compact.logs if name.count(".") == 1}
         return set()
 

@@ -456,7 +456,7 @@ def _count_events(path: Path, part: Part, group: str | None) -> None:
         for line, objects in reader.chunks():
             chosen = objects[max(0, first - line) : max(0, last + 1 - line)]
             count += len([1 for each in chosen if "event" in each and (group is None or each.get("group") == group)])
-            refuse_too_many(count - 1)  # one may be the mark of the end
+            refuse_too_many(count - 1)  # one may be the end marker
 
 
 def _read(path: Path, loaded: FileCheck, part: Part, with_addresses: bool, *, with_packets: bool) -> _Run:

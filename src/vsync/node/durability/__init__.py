@@ -12,14 +12,14 @@ of the watermark, so a waits for a better log. The log of b reaches the watermar
 The code shares these terms with the specification:
 
 - A *start* is one run of a service, from the creation of its group until all members have failed. Starts are numbered.
-- A *mark* (``Mark``) says how far a log or a replica goes: its start, its view and its number of updates.
+- A ``Mark`` says how far a log or a replica goes: its start, its view and its number of updates.
 - A *position* packs the numbers of a start and of a view into one integer, so that a watermark can store both.
 - The *view watermark* is the position of the latest view in which an update may have been acknowledged. The *start
   watermark* is the number of the latest start. A log *reaches* the view watermark if its position is at least as great.
 - A log *suffices* if it is known to have every acknowledged update.
-- The *holders* of a service are the nodes that have a copy of its log. Its quorums are counted among these nodes.
-- A view is *covered* once all its members have logged it, they are at least half of the holders, and the view watermark
-  has been raised to it. Updates are acknowledged only in covered views.
+- In identifiers, ``holders`` are the nodes with a copy of a service's log. Quorums are counted among these nodes.
+- A view is *covered* once all its members have logged it, they are at least half of the nodes with a copy of the log,
+  and the view watermark has been raised to it. Updates are acknowledged only in covered views.
 - The *lobby* is a group in which members wait, and compare their logs, while their service is down.
 
 Begin with ``marks``, and then read ``machine``.

@@ -1,9 +1,9 @@
 """The nodes among which the quorums of a logged service are counted.
 
-These nodes have a copy of the service's log, and the specification calls them its *holders*. A node becomes a holder
-when it first runs a member, or because the service waited for the node when it first started. A holder counts in
-quorums as long as it is a voter in the cluster's list of nodes. If a service is restricted with ``nodes=``, only the
-named nodes count, including any non-voters among them.
+These nodes have a copy of the service's log. Identifiers and the specification call them ``holders``. A node becomes
+one of them when it first runs a member, or because the service waited for the node when it first started. Such a node
+counts in quorums as long as it is a voter in the cluster's list of nodes. If a service is restricted with ``nodes=``,
+only the named nodes count, including any non-voters among them.
 
 Spec: DurabilityDecisions (Who holds a log).
 """
@@ -31,7 +31,7 @@ class Listing:
     non_voters: frozenset[str] = frozenset()  # the nodes that never vote
     version: int = 0  # how often the list has changed
     era: int = 0  # the era that the cluster's last forced quorum began
-    strict: bool = True  # whether an update needs half of the holders; False with ``prefer_availability``
+    strict: bool = True  # whether an update needs half of the nodes with a log; False with ``prefer_availability``
 
     @property
     def possible(self) -> frozenset[str]:
@@ -41,7 +41,7 @@ class Listing:
     @property
     def countable(self) -> frozenset[str]:
         """The nodes that are eligible to count in a quorum of the service, once they have a copy of its log."""
-        # A learner may have no log yet. If it counted, "half of the holders" could be fewer disks than it promises.
+        # A learner may have no log yet. If it counted, half of the counted nodes could be fewer disks than promised.
         return self.possible - self.learners - (self.non_voters - self.named)
 
     def expected(self, present: Collection[str]) -> frozenset[str]:
@@ -69,7 +69,7 @@ class Listing:
         The view needs at least half of the nodes that have a copy of the log. With ``prefer_availability``, any view is
         enough.
         """
-        # With fewer, a majority of the holders could restart the service without any log that has the update.
+        # With fewer, a majority of the nodes with a log could restart the service without any log that has the update.
         return not self.strict or is_half(mark.nodes, self.counted(mark))
 
     def holders_in_view(self, mark: Mark, nodes: Iterable[str]) -> tuple[str, ...]:
@@ -79,7 +79,7 @@ class Listing:
         whose member has failed is still included, because its log remains on disk. A node that was removed from the
         cluster is left out.
         """
-        # If a failed member stopped counting, the holders could shrink to one node, and so to one disk.
+        # If a failed member stopped counting, the quorum could shrink to one node, and so to one disk.
         return tuple(sorted(self.listed.intersection((*mark.holders, *nodes))))
 
     def known_after_cover(self, earlier: KnownHolders, mark: Mark) -> KnownHolders:

@@ -32,7 +32,7 @@ class Copies:
     latest: frozenset[str]  # the running nodes whose logs reach the watermark
     holders: frozenset[str]  # the voters that have a log, or that this node has never heard from
     listed: frozenset[str]  # all nodes of the present list
-    strict: bool  # whether an update needs half of the holders
+    strict: bool  # whether an update needs half of the nodes in ``holders``
 
     def as_json(self) -> dict[str, Any]:
         """Return this object as JSON, in the form that the TLA+ specification uses."""
@@ -47,7 +47,7 @@ class Risk(StrEnum):
     ONLY_STATE = "only state"  # no other node has a member with the state
     ONLY_LOG = "only log"  # no member runs, and no other node has the latest log
     NOT_LOGGED_YET = "not logged yet"  # another node has the state, but only in memory
-    TOO_FEW_LOGS = "too few logs"  # fewer than half of the other holders have the latest log
+    TOO_FEW_LOGS = "too few logs"  # fewer than half of the other voters with a log have the latest log
 
 
 def removal_risk(node: str, copies: Copies) -> Risk:
@@ -60,7 +60,7 @@ def removal_risk(node: str, copies: Copies) -> Risk:
         return Risk.NONE
     if copies.latest.isdisjoint(staying):  # a joiner starts over if the older members go before it has a log
         return Risk.NOT_LOGGED_YET if copies.states else Risk.ONLY_LOG
-    # Otherwise a majority of the remaining holders might include no log with the acknowledged updates.
+    # Otherwise a majority of the remaining voters with a log might all lack the acknowledged updates.
     if copies.strict and not is_half(copies.latest, copies.holders - {node}):
         return Risk.TOO_FEW_LOGS
     return Risk.NONE

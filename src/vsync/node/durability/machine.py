@@ -5,11 +5,11 @@ A member opens its log, and then enters the group in one of two ways::
     open -> restart -> claim   -> admit      it is the one to restart the group
     open -> join    -> compare -> admit      the group is running
 
-It then applies updates, writes them, and replies. It may reply only in a view that is *covered*, which takes
-three steps: the members of the view are at least half of the holders; all of them have logged it; and then the
-watermark is raised to it. In that order, every majority of the holders has a log that reaches the watermark. If a
-member raised it after its own write alone, and then failed for good, the others would wait for its log for ever.
-A view is covered once, so an update costs nothing extra.
+It then applies updates, writes them, and replies. It may reply only in a view that is *covered*, which takes three
+steps: the members of the view are at least half of the nodes with a copy of the log; all members have logged the view;
+and then the watermark is raised to it. In that order, every majority of the nodes with a copy has a log that reaches
+the watermark. If a member raised it after its own write alone, and then failed for good, the others would wait for its
+log for ever. A view is covered once, so an update costs nothing extra.
 
 The driver asks a decision such as ``may_reply`` before it takes an action, and carries out the effects in order.
 
@@ -67,10 +67,10 @@ class DurabilityMachine:
         self.phase = phase  # how far the member has come in entering the group
         self.log = log  # how far the log on disk goes
         self._replica = Mark()  # how far the state in memory goes; the count of updates is in `updates`
-        self.updates = 0  # how many updates it has applied; kept apart, because a new mark for each would be slow
+        self.updates = 0  # how many updates it has applied; kept apart, because a new ``Mark`` for each would be slow
         self.surveyed = 0  # the value of the view watermark on which this member's restart relies
         self.fate: Fate | None = None  # what becomes of the log with which it came; None until that is decided
-        self.writing: Mark | None = None  # the mark of the write in flight
+        self.writing: Mark | None = None  # how far the log will go after the write in flight
         self.raising = 0  # the position to which it is raising the watermark; 0 if none
         self.covered = 0  # the position of the latest view in which the member may acknowledge updates
         self.known_holders = log.known_holders  # the nodes seen in covered views, which the next write records
@@ -131,7 +131,7 @@ class DurabilityMachine:
         # If the watermark passed the others' logs and this node were lost, no log would reach it, and nobody could
         # restart.
         all_have_logged = all(node in logged for node in self._replica.nodes)
-        # With fewer than half of the holders, a later majority might include none of these logs.
+        # With fewer than half of the nodes that have a log, a later majority might include none of these logs.
         return listing.has_half(self._replica) and all_have_logged and not self.needs_era(listing)
 
     def next_mark(self) -> Mark:

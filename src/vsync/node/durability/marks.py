@@ -52,9 +52,9 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     view: int = 0  # the number of the view, counted from that start
     updates: int = 0  # how many updates it has, of all starts together
     nodes: tuple[str, ...] = ()  # the nodes of that view, oldest first
-    has_joined: bool = False  # unused, but in stored marks
+    has_joined: bool = False  # unused, but stored logs have this field
     starter: str = ""  # the process that has made this start
-    restarts: tuple[Mark, ...] = ()  # the marks of the logs from which the group was last restarted, oldest first
+    restarts: tuple[Mark, ...] = ()  # how far each log went from which the group was last restarted, oldest first
     sufficed: bool = False  # only in `restarts`: the watermark showed that log to have every acknowledged update
     era: int = 0  # the start with which the era began; see ``vsync.node.values.eras``
     holders: tuple[str, ...] = ()  # the nodes that have had a member in this era
@@ -63,8 +63,8 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     may_be_short: bool = False  # the log has lost the record of its progress, so it may lack its end
     covered: int = 0  # only for a log: the position of the latest view that its member saw covered
     known_holders: KnownHolders = KnownHolders()  # only for a log; older releases have recorded none
-    # Only for a log. These fields are nested, because a sixteenth field here would change the encoding of every mark,
-    # and stored journals contain marks.
+    # Only for a log. These fields are nested, because a sixteenth field here would change the encoding of every
+    # ``Mark``, and stored journals contain that encoding.
     content: Content = Content()
 
     @property
@@ -95,7 +95,7 @@ class Mark(Struct, frozen=True, omit_defaults=True):
         }
 
     def _common(self) -> dict[str, Any]:
-        """Return the fields that a mark and an entry of its ``restarts`` both have."""
+        """Return the fields that a ``Mark`` and an entry of its ``restarts`` both have."""
         return {"starts": self.starts, "view": self.view, "updates": self.updates, "starter": self.starter}
 
 

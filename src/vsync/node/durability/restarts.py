@@ -34,7 +34,7 @@ Marks = Mapping[str, Mark]
 class Survey:
     """All that a member knows when it decides whether its service may restart: the logs, watermarks and nodes."""
 
-    marks: Marks  # the mark of each member's log, by node
+    marks: Marks  # how far each member's log goes, by node
     known: Known  # the watermarks of the service
     listing: Listing  # the list of nodes
     running: frozenset[str] = frozenset()  # the nodes that are up, with or without a member
@@ -109,7 +109,7 @@ def awaited(marks: Marks, survey: Survey) -> frozenset[str]:
     if listing.strict and len(undamaged) < len(marks) and not is_majority(undamaged, counted):
         # Damage to the last write of a log looks like a write that the power failure has torn.
         worth_it = counted
-    # A majority of the holders is present, and the members of running nodes have had time to come.
+    # A majority of the nodes with a log is present, and the members of running nodes have had time to come.
     elif survey.waited and is_majority(marks, counted):
         return frozenset()
     else:
@@ -141,7 +141,8 @@ def by_the_logs(marks: Marks, known: Known, listing: Listing) -> RestartVerdict:
             sure = holders
         if not sure:
             return RestartVerdict(missing=holders.difference(marks), doubt=UNRECORDED)
-        # Each acknowledged update is at half of the holders. Any node without an intact log may have become one since.
+        # Each acknowledged update is at half of the nodes with a copy of the log. Any node without an intact log may
+        # have become such a node since.
         is_witnessed = is_majority(intact, sure | (listing.expected(marks) - intact))
     else:
         # An acknowledged update may be at just one member of the last view.
@@ -177,7 +178,7 @@ def is_new(marks: Marks, known: Known) -> bool:
 
 
 def usable(survey: Survey) -> Marks:
-    """Return the marks of the waiting members, with each log from before a restore treated as empty.
+    """Return how far each waiting member's log goes, with each log from before a restore treated as empty.
 
     Such a log belongs to an abandoned history, however long it is.
     """
@@ -289,7 +290,8 @@ def holders_at_start(log: Mark, survey: Survey) -> tuple[str, ...]:
     """
     holders = set(survey.marks)
     if not survey.forced:
-        # The absent holders stay holders. Otherwise the few that restart could acknowledge updates on too few disks.
+        # Absent nodes with a copy of the log still count. Otherwise the few nodes that restart could acknowledge
+        # updates on too few disks.
         holders.update(log.holders, log.nodes or survey.listing.expected(survey.marks))
     return tuple(sorted(holders))
 

@@ -2,12 +2,12 @@
 
 A directory may be deleted once a majority of each logged service's nodes has the service's latest log.
 
-The *holders* of a service are the voters that have run a member, and so have a copy of its log. If two of three hosts
-are replaced before the application runs on the new ones, one holder is left, and would be a majority by itself. The
-operator still counts three nodes. So here a new voter counts instead of a removed holder, although the service does not
-wait for the new voter.
+A service counts its quorums among the voters that have run a member, and so have a copy of its log. Identifiers call
+these nodes ``holders``. If two of three hosts are replaced before the application runs on the new ones, one node with a
+copy is left, and would be a majority by itself. The operator still counts three nodes. So here a new voter counts
+instead of a removed node that had a copy, although the service does not wait for the new voter.
 
-The cluster has a watermark for each removed address. A removed node is assumed to have been a holder, unless the
+The cluster has a watermark for each removed address. A removed node is assumed to have had a copy of a log, unless the
 command that removed it found otherwise. So an interrupted command errs towards a warning.
 
 Spec: Replacement, Recovery (MustKeep).
@@ -51,7 +51,7 @@ class ServiceNodes:
 
     holders: frozenset[str]  # the nodes that count in the service's quorums
     latest: frozenset[str]  # the nodes whose members run, and have the latest log
-    new: frozenset[str]  # the nodes that were added, and would become holders if they got a member
+    new: frozenset[str]  # the nodes that were added, and would count in the quorums if they got a member
 
 
 def has_only_grown(listed: NodeList) -> bool:
@@ -134,9 +134,9 @@ async def note_whether_holder(node: str, contact: str, network: Network) -> None
         async with asyncio.timeout(SETTLE_SECONDS):
             services, status = await _survey(contact, network)
             watermarks = status["watermarks"]
-            # Only a running member can say that a node is no holder.
+            # Only a running member can say that a node has no copy of the log.
             is_holder = any(node in each.holders or not each.latest for each in services.values())
-            if status["era"]:  # a forced quorum has turned the lost holders into learners
+            if status["era"]:  # a forced quorum has turned the lost nodes that had a log into learners
                 is_holder |= any((each["address"], each["role"]) == (node, "learner") for each in status["nodes"])
             earlier = watermarks.get(REMOVED_NODE + node)
             if is_holder and earlier == HAS_HELD_NOTHING:

@@ -15,7 +15,7 @@ The package uses these terms:
 - An *actor* is the task or thread that holds a permit, or waits for one.
 - An *heir* is the member that inherits the permits of the member that it replaces in a migration.
 - After a restart, a service grants nothing during a *grace period*, so that sessions can reclaim their permits. A
-  *mark* is a value of the watermark that stores the length of that period.
+  watermark stores the length of that period. In identifiers, ``mark`` is a value of this watermark.
 - A *branch* is a transaction with its descendants, and a *family* is the branch of an outermost transaction.
 - A *sibling* is another child of the same parent transaction. The *age* of a retried transaction is its priority.
 - A *ticket* is the number of a request within its session. It stays the same when the request is repeated.
@@ -23,7 +23,7 @@ The package uses these terms:
 - A *filter* is an access check of a service, such as ``check_senders``. *Upkeep* is a request that bypasses the
   filters, such as the release of one's own lock.
 - A *presence* is a session that lasts as long as its process. The members notice a client's failure by its end.
-- A *generation* is the part of a mark that grows when the service restarts or shortens its grace period.
+- A *generation* is the part of the watermark's value that grows when the service restarts or shortens its grace period.
 - To *give back* a kept permit is to repeat its release until the release cannot be lost.
 - A *journal* is the recorded inputs of an application, from which its run can be replayed.
 

@@ -4,9 +4,9 @@ A service that restarts has forgotten its locks, but sessions may still rely on 
 nothing during a *grace period*, which is as long as the longest of those timeouts. It learns that length from a
 watermark, which outlasts the service.
 
-The value of the watermark is called a *mark* in this package. Its high bits are a *generation*, and its low bits are a
-timeout in milliseconds. A watermark only grows. So within one generation it keeps the longest timeout, and the timeout
-can become shorter only with the next generation.
+In the identifiers of this package, ``mark`` is the watermark's value. The high bits of that value are a *generation*,
+and its low bits are a timeout in milliseconds. A watermark only grows. So within one generation it keeps the longest
+timeout, and the timeout can become shorter only with the next generation.
 
 Spec: GracePeriod.
 """
@@ -66,7 +66,7 @@ async def begin(process: Process, service: str) -> int:
     Spec: GracePeriod!Start.
     """
     if mark := await read_mark(process, service):
-        await raise_mark(process, service, mark)  # a member may have failed before all nodes had this mark
+        await raise_mark(process, service, mark)  # a member may have failed before all nodes had this value
     return await raise_mark(process, service, mark + GENERATION) if seconds_of(mark) else 0
 
 

@@ -20,7 +20,7 @@ from vsync.traces.adapters.lines import Fields
 from vsync.traces.format import ANYWHERE, GAP
 
 TORN: Final = "torn"
-"""The label of a temporary mark, which says that a process's log ends in the middle of a line.
+"""The label of a temporary `mark` event, which says that a process's log ends in the middle of a line.
 
 The finished trace records that fact in its header instead.
 """

@@ -102,7 +102,7 @@ class Node:
         return self.current < self.known
 
     def complete(self, marks: set[tuple[str, int]]) -> list[int]:
-        """Return the later views for which each member has its mark in `marks`."""
+        """Return the later views for which `marks` has a pair (member, view number) for every member."""
         later = range(self.current + 1, self.known + 1)
         return [k for k in later if all((q, k) in marks for q in self.views[k])]
 
